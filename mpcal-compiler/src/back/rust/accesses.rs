@@ -62,7 +62,7 @@ impl Emitter<'_> {
     ) -> TokenStream {
         let value = self.read_value(parameter, indices, scope);
         // An index outside the domain must not fail unless the value is used.
-        let is_deferred = !indices.is_empty() && !self.is_always_used(bound, rest, end);
+        let is_deferred = !indices.is_empty() && !self.strictness.is_always_used(bound, rest, end);
         if !is_deferred && can_inline_read(bound, rest, end) {
             scope.bounds.insert(bound, value.0);
             return quote!();
@@ -98,7 +98,7 @@ impl Emitter<'_> {
             return None;
         }
         let value = self.read_value(*parameter, indices, scope);
-        let is_deferred = !indices.is_empty() && !self.is_always_used(*bound, rest, end);
+        let is_deferred = !indices.is_empty() && !self.strictness.is_always_used(*bound, rest, end);
         let name = self.bind(*bound, ty.clone(), scope);
         Some(bind_read(
             (*bound, &name),
@@ -214,9 +214,7 @@ fn bind_read(
     scope: &mut Scope,
 ) -> TokenStream {
     if is_deferred {
-        scope
-            .bounds
-            .insert(bound, Code::new(rust!(#name), ValueCategory::Deferred, ty));
+        scope.bind(bound, name, ValueCategory::Deferred, ty);
         let read = if is_plain {
             read.into_result()
         } else {
@@ -224,9 +222,7 @@ fn bind_read(
         };
         return quote!(let #name = rt::read_for_later(|| #read)?;);
     }
-    scope
-        .bounds
-        .insert(bound, Code::new(rust!(#name), ValueCategory::Place, ty));
+    scope.bind(bound, name, ValueCategory::Place, ty);
     move_if_used_once(bound, rest, end, scope);
     quote!(let #name = #read;)
 }

@@ -1,11 +1,13 @@
 //! Code generation for an archetype: its struct, `State`, `Label`, constructor, and one method per critical section.
 //! Also generates the marker traits that tie resources to mapping macros.
 
+use std::cell::RefCell;
 use std::rc::Rc;
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
+use super::analysis::definite_assignment::assigned_at_entry;
 use super::code::Scope;
 use super::docs::QUOTED;
 use super::expression::{mentions, rust};
@@ -167,12 +169,13 @@ impl<'m> Emitter<'m> {
             archetype.span,
         );
         let mut label_names = LabelNames::new();
-        let members = Rc::new(Members::default());
+        let members = Rc::new(RefCell::new(Members::default()));
         let scope = Scope {
             members: Some(members.clone()),
             ..self.scope_of_sections(n, &mut label_names)
         };
         let sections = self.sections(n, &scope, label_names);
+        let mut members = members.take();
         let methods = members.definitions();
         let (sets, set_values) = self.set_fields(&members);
         let labels = label_enum(&sections);
@@ -239,7 +242,7 @@ impl<'m> Emitter<'m> {
             state: rust!(self.state),
             labels: Rc::new(names.take(body.sections.iter().map(|s| &s.label))),
             instances: Rc::new(self.instances(n, names)),
-            assigned: Rc::new(self.definitely_assigned(body)),
+            assigned: Rc::new(assigned_at_entry(body, &self.slots)),
             ..Scope::of_constants(rust!(self.constants))
         }
     }
@@ -281,7 +284,7 @@ impl<'m> Emitter<'m> {
         }
         // The sections have the first choice of method names.
         if let Some(members) = &scope.members {
-            members.reserved.replace(names.into_reserved());
+            members.borrow_mut().reserved = names.into_reserved();
         }
         all.into_iter()
             .map(|(s, quoted, function, scope)| self.section(s, quoted, function, scope))
@@ -329,7 +332,7 @@ impl<'m> Emitter<'m> {
                 #(#[doc = #quoted])*
                 fn #function(&mut self, section: &mut rt::Section) -> rt::Step<Label> { #prologue #bindings #body }
             },
-            is_local: !self.unoptimized && is_local(&section.block) && !scope.in_procedure,
+            is_local: !self.flags.unoptimized && is_local(&section.block) && !scope.in_procedure,
             modifier: section.modifier,
             label,
             function,

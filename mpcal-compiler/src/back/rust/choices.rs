@@ -48,7 +48,7 @@ impl Emitter<'_> {
         let name = self.bind(bound, ty.clone(), scope);
 
         // A literal has too few elements for skipping to pay.
-        let may_skip = !self.unoptimized && !matches!(set.kind, ExprKind::Set(_));
+        let may_skip = !self.flags.unoptimized && !matches!(set.kind, ExprKind::Set(_));
         let test = may_skip.then(|| self.blocked_test((bound, &name), &choices, later, scope));
 
         let set = &choices.rust;
@@ -65,7 +65,7 @@ impl Emitter<'_> {
 
     /// Generates a choice of type `wanted` from a power set. Returns `None` for any other set.
     fn subset(&self, set: &Expr, wanted: &Type, scope: &Scope) -> Option<Rust> {
-        let Some((Op::PowerSet, [base])) = builtin(set).filter(|_| !self.unoptimized) else {
+        let Some((Op::PowerSet, [base])) = builtin(set).filter(|_| !self.flags.unoptimized) else {
             return None;
         };
 
@@ -107,7 +107,7 @@ impl Emitter<'_> {
         let ExprKind::Builtin(op, operands) = &set.kind else {
             return None;
         };
-        if self.unoptimized || !matches!(op.id, Op::Range | Op::Domain) {
+        if self.flags.unoptimized || !matches!(op.id, Op::Range | Op::Domain) {
             return None;
         }
         let integers = |rust: Rust| Choices {
@@ -172,8 +172,8 @@ impl Emitter<'_> {
             .closure(&rust!(#name, #subscriber), &quote!(bool));
 
         // The number also keeps two uses of a macro from sharing a method, and thus a ready set.
-        let number = members.ready_set_count.get();
-        members.ready_set_count.set(number + 1);
+        let number = members.borrow().ready_set_count;
+        members.borrow_mut().ready_set_count += 1;
         Some((Literal::usize_unsuffixed(number), test))
     }
 

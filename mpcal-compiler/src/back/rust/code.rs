@@ -3,15 +3,18 @@
 //! [`Code`] adds a model type and a value category to an expression, so that the code that consumes it can borrow,
 //! dereference, clone or move it as needed.
 
-use std::collections::{HashMap, HashSet};
+use std::cell::RefCell;
+use std::collections::HashMap;
 use std::rc::Rc;
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
-use super::definite_assignment::AssignedAtEntry;
+use super::analysis::definite_assignment::AssignedAtEntry;
+use super::analysis::last_use::LastUses;
 use super::expression::{rust, Rust};
 use super::methods::Members;
+use super::operator::LetOperator;
 use super::outline::Function;
 use super::procedure::{ProcedureInstance, RefTarget};
 use super::recursion::SelfCalls;
@@ -39,9 +42,14 @@ pub(super) struct Scope {
     /// The Rust expression to generate for each bound name in scope, such as a `with` variable or a quantified
     /// variable.
     pub(super) bounds: HashMap<BoundId, Code>,
-    /// The bound names, such as `with` variables, whose Rust local owns its value. The last use of such a name can move
-    /// the value instead of cloning it.
-    pub(super) movable: HashSet<BoundId>,
+    /// The bound names whose Rust local owns its value, each with the uses that can move the value.
+    pub(super) movable: HashMap<BoundId, Rc<LastUses>>,
+    /// The number of [names that the generator has bound](Self::new_bound) around this code.
+    pub(super) synthetic_count: u32,
+    /// The operators with parameters that enclosing `LET`s define.
+    pub(super) let_operators: HashMap<BoundId, Rc<LetOperator>>,
+    /// `true` inside a copy of such an operator, where no further one is inlined.
+    pub(super) is_in_let_operator: bool,
     /// The model variables that generated code reads through a Rust local in this scope, each with the expression for
     /// that local.
     pub(super) names: HashMap<VariableId, Code>,
@@ -68,7 +76,7 @@ pub(super) struct Scope {
     /// The statement that binds `frame` to the top of the call stack. It is empty outside a procedure.
     pub(super) open_frame: TokenStream,
     /// The private members of the archetype being generated, or `None` outside its critical sections.
-    pub(super) members: Option<Rc<Members>>,
+    pub(super) members: Option<Rc<RefCell<Members>>>,
     /// The Rust function being generated.
     pub(super) function: Rc<Function>,
     /// The names of further Rust locals, which no new local may shadow.
@@ -267,7 +275,10 @@ impl Scope {
             mapped: None,
             globals: GlobalAccess::Hidden,
             bounds: HashMap::new(),
-            movable: HashSet::new(),
+            movable: HashMap::new(),
+            synthetic_count: 0,
+            let_operators: HashMap::new(),
+            is_in_let_operator: false,
             names: HashMap::new(),
             frame: HashMap::new(),
             refs: HashMap::new(),
@@ -285,5 +296,31 @@ impl Scope {
             region: None,
             self_calls: None,
         }
+    }
+
+    /// Returns the scope for the body of a user-defined operator that is inlined here.
+    pub(super) fn for_inlining(&self) -> Self {
+        Self {
+            is_in_let_operator: self.is_in_let_operator,
+            ..Self::of_constants(self.constants.clone())
+        }
+    }
+
+    /// Makes the uses of `bound` read the Rust local `name`.
+    pub(super) fn bind(&mut self, bound: BoundId, name: &Ident, form: ValueCategory, ty: Type) {
+        self.bounds.insert(bound, Code::new(rust!(#name), form, ty));
+    }
+
+    /// Returns an id for a name that replaces an expression in this scope. The ids count down, away from the model's.
+    pub(super) fn new_bound(&mut self) -> BoundId {
+        self.synthetic_count += 1;
+        BoundId(u32::MAX - self.synthetic_count)
+    }
+
+    /// Returns the number of method calls generated so far. Code contains a call if generating it changes this number.
+    pub(super) fn call_count(&self) -> usize {
+        self.members
+            .as_ref()
+            .map_or(0, |members| members.borrow().call_count)
     }
 }

@@ -258,7 +258,7 @@ impl Emitter<'_> {
         }
         let is_product = matches!(builtin(set), Some((Op::Product, _)))
             && !self.is_for_signatures
-            && !self.unoptimized;
+            && !self.flags.unoptimized;
         if is_lazy(set) || is_product {
             let x = self.by_ref(x, &Type::Value, s);
             let tested = &self.temporaries.tested;

@@ -8,7 +8,8 @@ use quote::quote;
 use super::code::{Code, Scope};
 use super::expression::rust;
 use super::names::ident;
-use super::{production, EmittedOperator, Emitter};
+use super::output::EmittedOperator;
+use super::{production, Emitter};
 use crate::base::fresh_name::fresh_snake_name;
 use crate::ir::normal::Normal;
 use crate::ir::resolved::{Constant, ConstantId, Expr, ExprKind, Literal, Model};
@@ -92,6 +93,21 @@ impl<'m> Emitter<'m> {
         }
     }
 
+    /// Generates the methods whose calls the plan has all inlined.
+    pub(super) fn complete_interface(&self) {
+        // Otherwise some operator is an infinite set, which can have no method.
+        if !self.interface.is_complete {
+            return;
+        }
+
+        // No step runs these methods, so they get no diagnostics.
+        let dynamic_exprs = self.output.borrow().dynamic_exprs.clone();
+        for id in self.interface.operators.keys() {
+            self.attempt(|| self.operator(*id));
+        }
+        self.output.borrow_mut().dynamic_exprs = dynamic_exprs;
+    }
+
     /// Generates `Constants` and the `const` items. Must run after all other code that calls operators, because only
     /// operators that have been used are included.
     pub(super) fn constants(&self) -> TokenStream {
@@ -105,32 +121,13 @@ impl<'m> Emitter<'m> {
             .iter()
             .map(|f| f.constant)
             .map(|c| self.documented(self.origin(&format!("`{}`", c.name), c.span), c.span));
-        let mut ids: Vec<_> = self.operators.borrow().keys().copied().collect();
-        ids.sort();
         let mut literals = Vec::new();
         let mut methods = Vec::new();
-        for id in ids {
-            let definition = &self.model.operators[id.index()];
-            match self.operators.borrow().get(&id) {
-                Some(EmittedOperator::Method(tokens, _)) => methods.push(tokens.clone()),
-                Some(EmittedOperator::Const(_)) => {
-                    let name = self.const_name(&definition.name);
-                    let doc = self.operator_doc(definition);
-                    let (t, value) = match &definition.body.kind {
-                        ExprKind::Str(s) => {
-                            let s = &**s;
-                            (quote!(rt::Str), quote!(rt::Str::literal(#s)))
-                        }
-                        ExprKind::Int(n) => {
-                            let n = proc_macro2::Literal::i64_unsuffixed(*n);
-                            (quote!(i64), quote!(#n))
-                        }
-                        ExprKind::Bool(b) => (quote!(bool), quote!(#b)),
-                        _ => continue,
-                    };
-                    literals.push(quote!(#doc pub const #name: #t = #value;));
-                }
-                Some(EmittedOperator::InProgress) | None => {}
+        for emitted in self.output.borrow().operators.values() {
+            match emitted {
+                EmittedOperator::Const(_, item) => literals.push(item.clone()),
+                EmittedOperator::Method(item, _) => methods.push(item.clone()),
+                EmittedOperator::InProgress => {}
             }
         }
         // A constant that is an operator is a function pointer, which can be neither serialized nor compared with a
@@ -354,21 +351,17 @@ impl<'m> Emitter<'m> {
     fn assumptions<'e>(&self, assumptions: impl Iterator<Item = &'e Expr>) -> TokenStream {
         let mut tests = Vec::new();
         for e in assumptions {
-            let before = self.problems.borrow().len();
             let scope = Scope::of_constants(rust!(self));
-            let reuse_count = self.failed_reuse_count.get();
-            let test = self.owned(e, &Type::Bool, &scope);
-            let reuses_failure = self.failed_reuse_count.get() > reuse_count;
+            let (test, report) = self.attempt(|| self.owned(e, &Type::Bool, &scope));
+            let can_run = report.problems.is_empty() && report.reused_failure.is_none();
 
             // An assumption that cannot be compiled is skipped without a diagnostic and left to TLC, unless it
             // is about an open set, whose real ids no check has seen.
-            let can_run = self.problems.borrow().len() == before;
-            let is_optional = !self.mentions_open_set(e);
-            let is_skipped = is_optional && reuses_failure;
-            if is_optional {
-                self.problems.borrow_mut().truncate(before);
+            let is_required = self.mentions_open_set(e);
+            if is_required {
+                self.keep(report);
             }
-            if can_run && !is_skipped {
+            if can_run || is_required {
                 let message = format!(
                     "ASSUME {} ({})",
                     self.source.slice(e.span),

@@ -5,89 +5,86 @@
 //! types. A `Value` also arises where nothing determines a type, and where the back end converts operands. The check
 //! therefore scans the generated source.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use proc_macro2::{TokenStream, TokenTree};
 use quote::ToTokens;
 
 use super::code::Code;
-use super::Emitter;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::edition::Edition;
 use crate::base::source::Span;
-use crate::ir::resolved::{ConstantId, Expr, Initial};
+use crate::ir::resolved::{ConstantId, Expr, Initial, Model};
 use crate::ir::types::Type;
-use crate::middle::infer::TypedModel;
+use crate::middle::infer::{TypedModel, Types};
+use crate::middle::plan::terms::children;
 
-impl Emitter<'_> {
-    /// Remembers `e` if its `code` mentions `Value`.
-    pub(super) fn note_dynamic_value(&self, e: &Expr, code: &Code) {
-        let mut operands = Vec::new();
-        e.each_child(&mut |operand| operands.push(operand));
-
-        if !operands.is_empty() && uses_value(code.rust.to_token_stream()) {
-            let is_inherited = operands
-                .into_iter()
-                .chain([e])
-                .any(|e| self.types.of(e.id).has_value(&self.types.records));
-            self.dynamic_exprs
-                .borrow_mut()
-                .insert((e.span, is_inherited));
-        }
+/// Returns the span of `e` if its `code` mentions `Value`, with `true` if `e` or an operand already has that type.
+pub(super) fn dynamic_expr(types: &Types, e: &Expr, code: &Code) -> Option<(Span, bool)> {
+    let operands = children(e);
+    if operands.is_empty() || !uses_value(code.rust.to_token_stream()) {
+        return None;
     }
 
-    fn warn_dynamic_declarations(&self, out: &mut Diagnostics) {
-        let Emitter { model, types, .. } = *self;
-        let is_dynamic = |t: &Type| t.has_value(&types.records);
+    let has_value = |e: &Expr| types.of(e.id).has_value(&types.records);
+    Some((e.span, has_value(e) || operands.into_iter().any(has_value)))
+}
 
-        let mut found = BTreeMap::new();
-        for (id, constant) in (0..).map(ConstantId).zip(&model.constants) {
-            let has_value = match types.constant_operators.get(&id) {
-                Some(operator) => operator
-                    .parameters
-                    .iter()
-                    .chain([&operator.result])
-                    .any(is_dynamic),
-                None => is_dynamic(&types.constants[id.index()]),
-            };
-            found.extend(has_value.then_some((constant.span, constant.name)));
-        }
+fn warn_dynamic_declarations(model: &Model, types: &Types, out: &mut Diagnostics) {
+    let is_dynamic = |t: &Type| t.has_value(&types.records);
 
-        // A dynamic constant spreads to the variables, which are then not the cause.
-        if found.is_empty() {
-            let variables = model
-                .variables
+    let mut found = BTreeMap::new();
+    for (id, constant) in (0..).map(ConstantId).zip(&model.constants) {
+        let has_value = match types.constant_operators.get(&id) {
+            Some(operator) => operator
+                .parameters
                 .iter()
-                .zip(&types.variables)
-                .filter(|(_, t)| is_dynamic(t));
-            found.extend(variables.map(|(variable, _)| (variable.span, variable.name)));
-        }
+                .chain([&operator.result])
+                .any(is_dynamic),
+            None => is_dynamic(&types.constants[id.index()]),
+        };
+        found.extend(has_value.then_some((constant.span, constant.name)));
+    }
 
-        for (span, name) in found {
-            out.push(Diagnostic::warning("untyped", span, format!("`{name}` uses the dynamic type `Value` in Rust"))
+    // A dynamic constant spreads to the variables, which are then not the cause.
+    if found.is_empty() {
+        let variables = model
+            .variables
+            .iter()
+            .zip(&types.variables)
+            .filter(|(_, t)| is_dynamic(t));
+        found.extend(variables.map(|(variable, _)| (variable.span, variable.name)));
+    }
+
+    for (span, name) in found {
+        out.push(Diagnostic::warning("untyped", span, format!("`{name}` uses the dynamic type `Value` in Rust"))
 .because("its uses determine no type, or one that contains itself")
 .help("annotate the type above the declaration, e.g. `\\* @type: Set(Int);`,\nor use one variable for each kind of value"));
-        }
     }
+}
 
-    /// Warns at each declaration that has a `Value`, and at the innermost expressions that convert to one.
-    pub(super) fn warn_dynamic_values(&self, module: &TokenStream, out: &mut Diagnostics) {
-        // Code may be generated and then discarded, so the module has the last word.
-        let found = self.dynamic_exprs.borrow();
-        if self.model.edition < Edition::Second || !uses_value(module.clone()) {
-            return;
-        }
-        self.warn_dynamic_declarations(out);
+/// Warns at each declaration that has a `Value`, and at the innermost expressions that convert to one.
+pub(super) fn warn(
+    model: &Model,
+    types: &Types,
+    found: &BTreeSet<(Span, bool)>,
+    module: &TokenStream,
+    out: &mut Diagnostics,
+) {
+    // Code may be generated and then discarded, so the module has the last word.
+    if model.edition < Edition::Second || !uses_value(module.clone()) {
+        return;
+    }
+    warn_dynamic_declarations(model, types, out);
 
-        for (span, is_inherited) in found.iter() {
-            let has_inner = found
-                .iter()
-                .any(|(inner, _)| inner != span && span.to(*inner) == *span);
-            if !is_inherited && !has_inner {
-                out.push(Diagnostic::warning("untyped", *span, "this expression uses the dynamic type `Value` in Rust")
+    for (span, is_inherited) in found {
+        let has_inner = found
+            .iter()
+            .any(|(inner, _)| inner != span && span.to(*inner) == *span);
+        if !is_inherited && !has_inner {
+            out.push(Diagnostic::warning("untyped", *span, "this expression uses the dynamic type `Value` in Rust")
 .because("its operands are converted each time that it is evaluated")
 .help("let each operand hold one kind of value; `mpcal-build types` lists their types"));
-            }
         }
     }
 }

@@ -3,6 +3,7 @@
 //! Translated literally, these idioms would build an intermediate function or set, or look up the same key twice. The
 //! generating methods return `None` if an expression does not match their idiom.
 
+use super::analysis::uses::{is_same_place, match_key_removal};
 use super::code::{Code, Scope, ValueCategory};
 use super::expression::{rust, Precedence, Rust};
 use super::Emitter;
@@ -29,39 +30,6 @@ impl Emitter<'_> {
         ))
     }
 
-    /// Recognizes `[key \in DOMAIN f \ keys |-> f[key]]`, the TLA+ idiom for removing `keys` from the function `f`.
-    /// `bindings` and `body` are the parts before and after the `|->`. Returns `f` and `keys`, or `None` if the idiom
-    /// does not match.
-    pub(super) fn match_key_removal<'e>(
-        &self,
-        bindings: &'e [Binding],
-        body: &'e Expr,
-    ) -> Option<(&'e Expr, &'e Expr)> {
-        let [Binding {
-            set,
-            names,
-            tuple: false,
-        }] = bindings
-        else {
-            return None;
-        };
-        let (ExprKind::Builtin(difference, sides), ExprKind::Index(f, key)) =
-            (&set.kind, &body.kind)
-        else {
-            return None;
-        };
-        let ([name], ExprKind::Bound(bound), Op::Difference) =
-            (&names[..], &key.kind, difference.id)
-        else {
-            return None;
-        };
-        let ExprKind::Builtin(domain, of) = &sides[0].kind else {
-            return None;
-        };
-        let is_match = domain.id == Op::Domain && name == bound && is_same_place(&of[0], f);
-        is_match.then_some((&**f, &sides[1]))
-    }
-
     /// Generates `[key \in DOMAIN f \ keys |-> f[key]]` as a removal of `keys` that does not visit the other entries.
     /// Returns `None` for any other function constructor.
     pub(super) fn without_entries(
@@ -71,8 +39,7 @@ impl Emitter<'_> {
         ty: &Type,
         s: &Scope,
     ) -> Option<Code> {
-        let ((f, keys), Type::Function(k, _)) = (self.match_key_removal(bindings, body)?, ty)
-        else {
+        let ((f, keys), Type::Function(k, _)) = (match_key_removal(bindings, body)?, ty) else {
             return None;
         };
         if self.type_of(f) != *ty {
@@ -167,16 +134,5 @@ impl Emitter<'_> {
         let other = other();
         let lookup = rust!(match #function.get(#key) { Some(#tested) => #found, None => #other });
         Some(lookup.at(Precedence::Block))
-    }
-}
-
-/// Returns `true` if `a` and `b` both refer to the same variable or bound name, or to the same nested field of it, such
-/// as `x.f.g`. Any other kind of expression gives `false`.
-fn is_same_place(a: &Expr, b: &Expr) -> bool {
-    match (&a.kind, &b.kind) {
-        (ExprKind::Bound(a), ExprKind::Bound(b)) => a == b,
-        (ExprKind::Variable(a), ExprKind::Variable(b)) => a == b,
-        (ExprKind::Field(a, x), ExprKind::Field(b, y)) => x == y && is_same_place(a, b),
-        _ => false,
     }
 }

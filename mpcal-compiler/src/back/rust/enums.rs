@@ -6,11 +6,11 @@
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 
+use super::analysis::options::holds_model_values;
 use super::code::{Code, Scope};
 use super::docs::code_span;
 use super::expression::{rust, Precedence, Rust};
 use super::names::ident;
-use super::options::holds_model_values;
 use super::records::probe_attribute;
 use super::Emitter;
 use crate::base::edition::Edition;

@@ -100,8 +100,12 @@ impl Emitter<'_> {
             .model
             .end_is_deadlock
             .then(|| quote!(node.end_is_deadlock();));
-        let crashes = self.has_crashes.then(|| quote!(node.expect_crashes();));
+        let crashes = self
+            .flags
+            .has_crashes
+            .then(|| quote!(node.expect_crashes();));
         let environment_steps = self
+            .flags
             .has_environment_steps
             .then(|| quote!(node.expect_environment_steps();));
         let (spawns, spawn_methods) = self.spawns();

@@ -6,6 +6,7 @@
 use proc_macro2::Literal;
 
 use super::code::{Code, GlobalAccess, Scope, ValueCategory};
+use super::dynamic_values::dynamic_expr;
 use super::expression::{rust, Precedence, Rust};
 use super::place::Lvalue;
 use super::Emitter;
@@ -91,7 +92,11 @@ impl Emitter<'_> {
             (Type::Seq(item), Type::Function(key, value))
                 if **key == Type::Int && value == item && !self.is_for_signatures =>
             {
-                self.conversions.borrow_mut().indexed.extend(code.origin);
+                self.output
+                    .borrow_mut()
+                    .conversions
+                    .indexed
+                    .extend(code.origin);
                 let sequence = code.into_ref();
                 return Code::owned(rust!(rt::as_function(#sequence)), want.clone());
             }
@@ -103,9 +108,12 @@ impl Emitter<'_> {
     /// Converts `code` to type `want` through the dynamic `Value`. The conversion fails at run time if `want` cannot
     /// represent the value.
     fn converted(&self, code: Code, want: &Type) -> Code {
-        self.converts_argument
-            .set(self.converts_argument.get() || code.is_computed);
-        self.conversions.borrow_mut().whole.extend(code.origin);
+        self.output.borrow_mut().report.converts_argument |= code.is_computed;
+        self.output
+            .borrow_mut()
+            .conversions
+            .whole
+            .extend(code.origin);
         let to = self.rust_type(want);
         let from = self.rust_type(&code.ty);
         let value = code.into_ref();
@@ -207,7 +215,8 @@ impl Emitter<'_> {
         let typed = is_second_edition.then(|| self.typed_form(e, s)).flatten();
         let code = typed.unwrap_or_else(|| self.general_form(e, want, s));
         if is_second_edition {
-            self.note_dynamic_value(e, &code);
+            let dynamic = dynamic_expr(self.types, e, &code);
+            self.output.borrow_mut().dynamic_exprs.extend(dynamic);
         }
 
         Code {
@@ -434,7 +443,7 @@ impl Emitter<'_> {
     /// Reports a read of a `ref` parameter in an initial value. Normalization turns every other read into a step.
     fn read_in_initial_value(&self, e: &Expr, parameter: VariableId) -> Code {
         let name = self.model.variable(parameter).name;
-        self.problems.borrow_mut().push(
+        self.report(
             Diagnostic::error("rust-unsupported", e.span, format!("an initial value cannot read `{name}` in Rust"))
                 .because("a running process reads shared variables and resources only in its steps")
                 .help("assign the variable at the first label, or pass the initial value as a parameter without `ref`"),

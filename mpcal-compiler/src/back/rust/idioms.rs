@@ -10,7 +10,8 @@ use super::code::{Code, Scope, ValueCategory};
 use super::expression::{rust, Rust};
 use super::methods::Members;
 use super::names::ident;
-use super::{EmittedOperator, Emitter};
+use super::output::EmittedOperator;
+use super::Emitter;
 use crate::base::fresh_name::fresh_snake_name;
 use crate::base::operators::Op;
 use crate::ir::resolved::{Binding, Expr, ExprKind, OperatorId};
@@ -40,7 +41,7 @@ impl Emitter<'_> {
         };
         let [key] = &keys[..] else { return None };
         let uses_key = value.any(&mut |e| matches!(e.kind, ExprKind::Bound(b) if b == *x));
-        if self.unoptimized || s.members.is_none() || binding.tuple || uses_key {
+        if self.flags.unoptimized || s.members.is_none() || binding.tuple || uses_key {
             return None;
         }
         let key = self.by_ref(key, k, s);
@@ -56,7 +57,7 @@ impl Emitter<'_> {
         };
         let is_short =
             definition.parameters.is_empty() && node_count(&definition.body) <= MAX_RANGE_NODES;
-        (op.id == Op::Range && is_short && !definition.recursive && !self.unoptimized)
+        (op.id == Op::Range && is_short && !definition.recursive && !self.flags.unoptimized)
             .then_some(bounds)
     }
 
@@ -68,7 +69,7 @@ impl Emitter<'_> {
         let bounds = self.range_of(id).filter(|_| self.type_of(x) == Type::Int)?;
         // The operator remains a public method of `Constants`.
         self.operator(id);
-        let inner = Scope::of_constants(s.constants.clone());
+        let inner = s.for_inlining();
         let [low, high] = [0, 1].map(|n| self.owned(&bounds[n], &Type::Int, &inner));
         let x = self.by_ref(x, &Type::Int, s);
         Some(rust!((#low..=#high).contains(#x)))
@@ -86,7 +87,7 @@ impl Emitter<'_> {
             && definition.parameters.is_empty()
             && !definition.recursive;
         let is_name = matches!(definition.body.kind, ExprKind::Constant(_));
-        if self.unoptimized
+        if self.flags.unoptimized
             || !is_set
             || is_name
             || !is_pure(self.model, &definition.body, &mut HashSet::new())
@@ -96,8 +97,8 @@ impl Emitter<'_> {
         let EmittedOperator::Method(_, fails) = self.operator(id) else {
             return None;
         };
-        if !members.sets.borrow().contains(&id) {
-            members.sets.borrow_mut().push(id);
+        if !members.borrow().sets.contains(&id) {
+            members.borrow_mut().sets.push(id);
         }
         let field = self.set_field(id);
         let set = if fails {
@@ -122,7 +123,7 @@ impl Emitter<'_> {
                 quote!(#field: rt::Memo::new(constants, Constants::#method)),
             )
         };
-        members.sets.borrow().iter().map(field).unzip()
+        members.sets.iter().map(field).unzip()
     }
 
     /// Returns the name of the field for a constant set, which differs from the archetype's other fields.

@@ -7,8 +7,8 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use super::{EmittedOperator, Emitter};
-use crate::ir::resolved::{BoundId, OperatorId};
+use super::output::{EmittedOperator, Output};
+use crate::ir::resolved::{BoundId, Model, OperatorId};
 
 /// The signatures of the operators' methods.
 #[derive(Default)]
@@ -18,53 +18,26 @@ pub(super) struct Interface {
     /// The parameters of those operators, each with `true` if it is passed by value.
     pub(super) by_value: HashMap<BoundId, bool>,
     /// `true` if the written model can be translated without a plan.
-    is_complete: bool,
+    pub(super) is_complete: bool,
 }
 
-impl Emitter<'_> {
-    /// Returns the signatures of the operators that this emitter has generated.
-    pub(super) fn emitted_interface(&self) -> Interface {
-        let mut interface = Interface {
-            is_complete: self
-                .problems
-                .borrow()
-                .iter()
-                .all(|problem| problem.code != "rust-unsupported"),
-            ..Interface::default()
+impl Interface {
+    /// Returns the signatures of the operators in `output`, which is that of the written `model`.
+    pub(super) fn of(output: &Output, model: &Model) -> Self {
+        let mut interface = Self {
+            is_complete: output.report.unsupported().is_none(),
+            ..Self::default()
         };
-        for (id, emitted) in self.operators.borrow().iter() {
-            interface
-                .operators
-                .insert(*id, matches!(emitted, EmittedOperator::Method(_, true)));
+        for (id, emitted) in &output.operators {
+            let fails = matches!(emitted, EmittedOperator::Method(_, true));
+            interface.operators.insert(*id, fails);
 
-            let definition = &self.model.operators[id.index()];
-            let mode = |parameter: &BoundId| {
-                (
-                    *parameter,
-                    self.takes_by_value(*parameter, &definition.body),
-                )
-            };
-            interface
-                .by_value
-                .extend(definition.parameters.iter().map(mode));
+            for parameter in &model.operators[id.index()].parameters {
+                interface
+                    .by_value
+                    .extend(output.by_value.get_key_value(parameter));
+            }
         }
         interface
-    }
-
-    /// Generates the methods whose calls the plan has all inlined.
-    pub(super) fn complete_interface(&self) {
-        // Otherwise some operator is an infinite set, which can have no method.
-        if !self.interface.is_complete {
-            return;
-        }
-
-        // No step runs these methods, so they get no diagnostics.
-        let problems = self.problems.take();
-        let dynamic_exprs = self.dynamic_exprs.take();
-        for id in self.interface.operators.keys() {
-            self.operator(*id);
-        }
-        self.problems.replace(problems);
-        self.dynamic_exprs.replace(dynamic_exprs);
     }
 }

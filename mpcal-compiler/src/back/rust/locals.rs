@@ -1,14 +1,17 @@
-//! The names of the Rust locals in a critical section.
+//! The Rust locals of a critical section: their names, and those that stand for a definitely assigned variable.
 
-use proc_macro2::Ident;
+use proc_macro2::{Ident, TokenStream};
+use quote::quote;
 
-use super::analysis::uses::is_mentioned;
-use super::code::{Code, Scope};
+use super::analysis::uses::{is_mentioned, variables};
+use super::code::{Code, Scope, ValueCategory};
+use super::expression::{rust, Rust};
 use super::names::ident;
+use super::variants::Scrutinee;
 use super::Emitter;
 use crate::base::fresh_name::fresh_snake_name;
-use crate::ir::normal::{End, Step};
-use crate::ir::resolved::{BoundId, VariableId};
+use crate::ir::normal::{End, Section, Step};
+use crate::ir::resolved::{Argument, BoundId, Expr, VariableId};
 
 /// The locals that the generator itself declares.
 const RESERVED: [&str; 3] = ["value", "section", "frame"];
@@ -58,6 +61,79 @@ impl Emitter<'_> {
         self.fresh_local(&plain, scope)
     }
 
+    /// Generates bindings such as `let message = self.state.message.get()?;` for the start of a critical section, so
+    /// that each variable is checked for a value only once.
+    ///
+    /// A variable gets a binding if it is stored in an `rt::Slot`, is definitely assigned on entry to `section`, and is
+    /// read but not changed there.
+    pub(super) fn bind_assigned(&self, section: &Section, scope: &mut Scope) -> TokenStream {
+        let block = &section.block;
+        let all = scope.assigned.clone();
+        let Some(assigned) = all.get(&section.label).filter(|_| !self.flags.unoptimized) else {
+            return TokenStream::new();
+        };
+        let read = variables(&block.steps, Some(&block.end));
+        let mut out = TokenStream::new();
+        for v in read
+            .into_iter()
+            .filter(|v| assigned.contains(v) && self.is_slot(*v))
+        {
+            if is_changed(v, &block.steps, Some(&block.end), scope) {
+                continue;
+            }
+            out.extend(self.bind_variable(v, self.variable(v, scope).rust, scope));
+        }
+        out
+    }
+
+    /// Generates an assignment that also binds the new value to a Rust local, such as `let answer =
+    /// self.state.answer.insert(…);`.
+    ///
+    /// This applies only if `variable` is stored in an `rt::Slot`, and the rest of the critical section reads it
+    /// without changing it again. Otherwise the result is `None`.
+    pub(super) fn assign_and_bind(
+        &self,
+        variable: VariableId,
+        value: &Expr,
+        (rest, end): (&[Step], Option<&End>),
+        scope: &mut Scope,
+    ) -> Option<TokenStream> {
+        if self.flags.unoptimized
+            || !self.is_slot(variable)
+            || self.slots.may_be_unassigned(value)
+            || is_changed(variable, rest, end, scope)
+            || !variables(rest, end).contains(&variable)
+        {
+            return None;
+        }
+        let slot = self.variable(variable, scope).slot?;
+        let value = self.owned(value, &self.types.variables[variable.index()], scope);
+        Some(self.bind_variable(variable, rust!(#slot.insert(#value)), scope))
+    }
+
+    /// Generates a local for `reference`, which refers to the value of `variable`, and makes later reads in `scope` use
+    /// it. In a function that calls methods, the local is a copy, because those borrow the whole process.
+    fn bind_variable(
+        &self,
+        variable: VariableId,
+        reference: Rust,
+        scope: &mut Scope,
+    ) -> TokenStream {
+        let name = self.fresh_name(&self.name(&self.model.variable(variable).name), scope);
+        let ty = self.types.variables[variable.index()].clone();
+        let (value, form) = match scope.function.may_call {
+            true => (
+                Code::new(reference, ValueCategory::Ref, ty.clone()).into_owned(),
+                ValueCategory::Place,
+            ),
+            false => (reference, ValueCategory::Ref),
+        };
+        scope
+            .names
+            .insert(variable, Code::new(rust!(#name), form, ty));
+        quote!(let #name = #value;)
+    }
+
     /// Returns the name of the local that holds `bound`, without a `r#`.
     pub(super) fn local_name(&self, bound: BoundId, scope: &Scope) -> String {
         let local = scope
@@ -74,6 +150,26 @@ impl Emitter<'_> {
             .or_else(declared)
             .unwrap_or_else(|| "argument".to_owned())
     }
+}
+
+/// Returns `true` if `steps` or `end` may change `variable`, including by passing it to a procedure as a `ref`.
+pub(super) fn is_changed(
+    variable: VariableId,
+    steps: &[Step],
+    end: Option<&End>,
+    scope: &Scope,
+) -> bool {
+    let is_passed =
+        |argument: &Argument| matches!(argument, Argument::Ref(passed, ..) if *passed == variable);
+    steps
+        .iter()
+        .any(|s| Scrutinee::Variable(variable).is_changed_by(s, scope))
+        || matches!(end, Some(End::Call(_, arguments, _)) if arguments.iter().any(is_passed))
+        || end.is_some_and(|e| {
+            e.blocks()
+                .iter()
+                .any(|b| is_changed(variable, &b.steps, Some(&b.end), scope))
+        })
 }
 
 fn fresh(plain: &Ident, is_free: impl Fn(&str) -> bool) -> Ident {

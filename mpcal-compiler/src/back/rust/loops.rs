@@ -181,7 +181,7 @@ impl Emitter<'_> {
         }
 
         let needs_scan = |binding: &Binding| {
-            let is_view = !self.unoptimized
+            let is_view = !self.flags.unoptimized
                 && matches!(builtin(&binding.set), Some((Op::Domain | Op::Range, _)));
             let is_part = matches!(
                 Intrinsic::of(&binding.set),
@@ -251,11 +251,9 @@ impl Emitter<'_> {
         };
         let collection = view.collection.into_ref();
 
-        let entry = self.new_bound();
+        let entry = inner.new_bound();
         let name = self.fresh_temporary("entry", inner);
-        inner
-            .bounds
-            .insert(entry, Code::new(rust!(#name), ValueCategory::Ref, value));
+        inner.bind(entry, &name, ValueCategory::Ref, value);
         let mut body = body.clone();
         replace(&mut body, &is_entry, entry);
         Some((rust!(rt::#constructor(#collection)), rust!(#name), body))
@@ -466,7 +464,11 @@ impl Emitter<'_> {
         let mut inner = scope.clone();
         let element = self.pattern(names[0], &mut inner);
         let accumulator = self.pattern(names[1], &mut inner);
-        self.bind_owned(names[1], accumulator.clone(), next, &mut inner);
+        inner.bounds.insert(
+            names[1],
+            Code::new(accumulator.clone(), ValueCategory::Place, ty.clone()),
+        );
+        self.allow_moves(names[1], &[], next, &mut inner);
 
         let rust_type = self.rust_type(&ty);
         let step = self
@@ -541,9 +543,7 @@ impl Emitter<'_> {
     pub(super) fn pattern(&self, bound: BoundId, inner: &mut Scope) -> Rust {
         let name = self.name(&self.model.bound(bound).name);
         let ty = self.types.bounds[bound.index()].clone();
-        inner
-            .bounds
-            .insert(bound, Code::new(rust!(#name), ValueCategory::Ref, ty));
+        inner.bind(bound, &name, ValueCategory::Ref, ty);
         rust!(#name)
     }
 }

@@ -12,8 +12,8 @@ use quote::{quote, ToTokens};
 
 use super::analysis::uses::{any_expr, bound_of, is_pure};
 use super::code::{Code, Scope, ValueCategory};
-use super::definite_assignment::is_changed;
-use super::expression::{rust, TemplatePart as _};
+use super::expression::TemplatePart as _;
+use super::locals::is_changed;
 use super::outline::Fragment;
 use super::variants::Scrutinee;
 use super::Emitter;
@@ -92,21 +92,22 @@ impl Emitter<'_> {
             {
                 continue;
             }
-            let problem_count = self.problems.borrow().len();
             let mut inner = scope.clone();
             let mut new_body = body.clone();
-            let argument = self.macro_argument((*name, *span), &mut new_body, &mut inner);
-            let is_valid = self.problems.borrow().len() == problem_count;
-            self.problems.borrow_mut().truncate(problem_count);
+            let (argument, report) =
+                self.attempt(|| self.macro_argument((*name, *span), &mut new_body, &mut inner));
+            let is_valid = report.problems.is_empty();
             match argument.filter(|(argument, _)| {
                 is_valid && (passes_expressions || argument.subject.is_some())
             }) {
                 Some((argument, reads)) => {
+                    self.keep(report);
                     (*scope, *body) = (inner, new_body);
                     passed.arguments.push(argument);
                     passed.reads.extend(reads);
                 }
                 None => {
+                    self.output.borrow_mut().report.converts_argument |= report.converts_argument;
                     passed.keeps_expression |= self
                         .occurrences(body, *span)
                         .iter()
@@ -178,11 +179,11 @@ impl Emitter<'_> {
         {
             return None;
         }
-        let bound = self.new_bound();
+        let bound = scope.new_bound();
         let is_strict = prefix.evaluated.iter().any(|e| {
             let mut e = (*e).clone();
             replace(&mut e, &|e| copies.contains(&e.id), bound);
-            self.always_uses(&e, bound)
+            self.strictness.always_uses(&e, bound)
         });
         let has_indexed_read = prefix.reads.iter().any(
             |read| matches!(read, Step::Read { bound, indices, .. } if moved.contains(bound) && !indices.is_empty()),
@@ -255,7 +256,7 @@ impl Emitter<'_> {
             .iter()
             .flat_map(|e| free_names(e, &HashSet::new()))
             .all(is_known)
-            && (indices.is_empty() || self.always_uses(argument, *bound))
+            && (indices.is_empty() || self.strictness.always_uses(argument, *bound))
             && !self.slots.may_be_unassigned(&Expr {
                 kind: ExprKind::Bound(*bound),
                 ..argument.clone()
@@ -267,9 +268,7 @@ impl Emitter<'_> {
             rust: value, ty, ..
         } = self.read_value(*parameter, indices, scope).0;
         let name = self.fresh_local(&self.name(&self.model.variable(*parameter).name), scope);
-        scope
-            .bounds
-            .insert(*bound, Code::new(rust!(#name), ValueCategory::Place, ty));
+        scope.bind(*bound, &name, ValueCategory::Place, ty);
         Some(quote!(let #name = #value;))
     }
 
@@ -281,18 +280,19 @@ impl Emitter<'_> {
                 return;
             } else if let Step::Let { bound, value, .. } = step {
                 prefix.evaluated.extend(
-                    self.is_used_before_blocking(*bound, &steps[n + 1..], end)
+                    self.strictness
+                        .is_used_before_blocking(*bound, &steps[n + 1..], end)
                         .then_some(value),
                 );
             } else if let Step::Read { .. } = step {
                 prefix
                     .reads
-                    .extend((is_unchanged && !self.may_stop(step)).then_some(step));
+                    .extend((is_unchanged && !self.strictness.may_stop(step)).then_some(step));
             } else {
                 step.each_expr(&mut |e| prefix.evaluated.push(e));
                 is_unchanged = false;
             }
-            if self.may_stop(step) {
+            if self.strictness.may_stop(step) {
                 return;
             }
         }
@@ -414,12 +414,6 @@ impl Emitter<'_> {
             ExprKind::Index(function, index) => self.is_simple(function) && self.is_simple(index),
             _ => false,
         }
-    }
-
-    /// Returns the id of a new bound name, which differs from those of the model and of `hoist_indices`.
-    pub(super) fn new_bound(&self) -> BoundId {
-        self.argument_count.set(self.argument_count.get() + 1);
-        BoundId(self.model.bounds.len() as u32 + self.argument_count.get())
     }
 }
 

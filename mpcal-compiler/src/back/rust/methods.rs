@@ -7,7 +7,6 @@
 //! A method borrows the whole archetype, so no reference into the state may be alive across its call. A function that
 //! calls methods therefore clones the variables that it binds to locals, and finds its stack frame again after a call.
 
-use std::cell::{Cell, RefCell};
 use std::collections::HashSet;
 use std::rc::Rc;
 
@@ -36,16 +35,16 @@ const MAX_INLINE_ARGUMENT: usize = 70;
 #[derive(Default)]
 pub(super) struct Members {
     /// The names that no method may have, including those of the critical sections.
-    pub(super) reserved: RefCell<NameSet>,
-    pub(super) methods: RefCell<Vec<Method>>,
-    /// The number of method calls generated so far. Code contains a call if generating it changes this number.
-    pub(super) call_count: Cell<usize>,
+    pub(super) reserved: NameSet,
+    pub(super) methods: Vec<Method>,
+    /// See [`Scope::call_count`].
+    pub(super) call_count: usize,
     /// The macro calls that pass only names, because passing other arguments has made their code worse.
-    pub(super) names_only: RefCell<HashSet<RegionId>>,
+    pub(super) names_only: HashSet<RegionId>,
     /// The constant sets that the archetype keeps in fields.
-    pub(super) sets: RefCell<Vec<OperatorId>>,
+    pub(super) sets: Vec<OperatorId>,
     /// The number of `with` statements so far that skip their blocked elements.
-    pub(super) ready_set_count: Cell<usize>,
+    pub(super) ready_set_count: usize,
 }
 
 /// A generated method.
@@ -84,15 +83,15 @@ struct Callee {
 
 impl Members {
     /// Returns the definitions of the methods: the branches, then the macros, each in source order.
-    pub(super) fn definitions(&self) -> Vec<TokenStream> {
-        let mut methods = self.methods.take();
+    pub(super) fn definitions(&mut self) -> Vec<TokenStream> {
+        let mut methods = std::mem::take(&mut self.methods);
         methods.sort_by_key(|method| (method.is_macro, method.key.0.start));
         methods.into_iter().map(|method| method.tokens).collect()
     }
 
     /// Returns the name of the method with this signature and body, and defines the method if it is new.
     fn define(
-        &self,
+        &mut self,
         Heading {
             name,
             doc,
@@ -102,8 +101,8 @@ impl Members {
         }: &Heading,
         rest: &TokenStream,
     ) -> Ident {
-        self.call_count.set(self.call_count.get() + 1);
-        let (mut methods, reserved) = (self.methods.borrow_mut(), self.reserved.borrow());
+        self.call_count += 1;
+        let (methods, reserved) = (&mut self.methods, &self.reserved);
         let key = (*span, rest.to_string());
         if let Some(known) = methods.iter().find(|method| method.key == key) {
             return known.name.clone();
@@ -167,7 +166,7 @@ impl Emitter<'_> {
             #frame
             #code
         });
-        let name = members.define(heading, &rest);
+        let name = members.borrow_mut().define(heading, &rest);
         let (lets, values) = self.call_arguments(parameters, scope);
         let propagate = body.end().is_none().then(|| quote!(?;));
         let call = quote!(#lets self.#name(section #(, #values)*) #propagate);

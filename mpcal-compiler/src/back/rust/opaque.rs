@@ -7,37 +7,17 @@
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
+use super::analysis::opaque_sets::{testable, TestableSet};
 use super::code::{Code, Scope};
 use super::expression::{rust, Precedence, Rust};
 use super::names::ident;
-use super::{docs, production, Emitter};
-use crate::base::diagnostic::Diagnostic;
+use super::{docs, Emitter};
 use crate::base::operators::{Op, Operator};
 use crate::base::symbol::Symbol;
-use crate::ir::opaque::OpaqueType;
-use crate::ir::resolved::{Expr, ExprKind};
+use crate::ir::resolved::Expr;
 use crate::ir::types::Type;
 
-/// The form of a set that is built from an opaque set, and in which membership can be tested without enumeration.
-enum TestableSet<'e> {
-    /// The opaque set itself.
-    Opaque(&'e OpaqueType),
-    /// An operator without parameters, with its definition.
-    Defined(&'e Expr),
-    /// `a \cup b`.
-    Union(&'e Expr, &'e Expr),
-    /// `a \ b`.
-    Difference(&'e Expr, &'e Expr),
-    /// A set of records, functions, sequences, sets or tuples.
-    Composite {
-        /// The sets in which the components are tested.
-        tested: Vec<&'e Expr>,
-        /// The domain of a set of functions.
-        enumerated: Option<&'e Expr>,
-    },
-}
-
-impl<'m> Emitter<'m> {
+impl Emitter<'_> {
     /// Returns the name of the generated alias for the elements of the opaque set `name`.
     pub(super) fn opaque_name(&self, name: Symbol) -> Ident {
         ident(&self.names.opaque[&name].alias)
@@ -101,89 +81,9 @@ impl<'m> Emitter<'m> {
             .then(|| quote!(const OPAQUE_SETS: &'static [rt::wiring::SetDescription] = &[#(#aliases::SET),*];))
     }
 
-    /// Reports each place where production would need the elements of an opaque set.
-    pub(super) fn reject_enumerated_opaque_sets(&self) {
-        if self.model.annotations.opaque.is_empty() {
-            return;
-        }
-        production::walk(
-            self.model,
-            production::roots(self.model, self.normal),
-            &mut |e, pending| match &e.kind {
-                ExprKind::Builtin(op, args)
-                    if matches!(op.id, Op::In | Op::NotIn | Op::SubsetEq) =>
-                {
-                    pending.push(&args[0]);
-                    self.push_enumerated(&args[1], pending);
-                }
-                ExprKind::Constant(id) => {
-                    self.problems.borrow_mut().extend(
-                        self.model
-                            .opaque_type(*id)
-                            .map(|opaque| enumerated(e, opaque)),
-                    );
-                }
-                _ => e.each_child(&mut |child| pending.push(child)),
-            },
-        );
-    }
-
-    /// Adds the parts of `set` that a membership test evaluates to `pending`.
-    fn push_enumerated(&self, set: &'m Expr, pending: &mut Vec<&'m Expr>) {
-        let tested = match self.testable(set) {
-            None => return pending.push(set),
-            Some(TestableSet::Opaque(_)) => Vec::new(),
-            Some(TestableSet::Defined(body)) => vec![body],
-            Some(TestableSet::Union(a, b) | TestableSet::Difference(a, b)) => vec![a, b],
-            Some(TestableSet::Composite { tested, enumerated }) => {
-                pending.extend(enumerated);
-                tested
-            }
-        };
-        tested
-            .into_iter()
-            .for_each(|part| self.push_enumerated(part, pending));
-    }
-
-    /// Returns the form of `set`, or `None` if it mentions no opaque set or must be enumerated.
-    fn testable<'e>(&self, set: &'e Expr) -> Option<TestableSet<'e>>
-    where
-        'm: 'e,
-    {
-        let model = self.model;
-        let is_opaque = |id| model.opaque_type(id).is_some();
-        if model.annotations.opaque.is_empty()
-            || !production::constants_of(model, vec![set])
-                .into_iter()
-                .any(is_opaque)
-        {
-            return None;
-        }
-        let composite = |tested, enumerated| Some(TestableSet::Composite { tested, enumerated });
-        match &set.kind {
-            ExprKind::Constant(id) => model.opaque_type(*id).map(TestableSet::Opaque),
-            ExprKind::Call(id, args)
-                if args.is_empty() && !model.operators[id.index()].recursive =>
-            {
-                Some(TestableSet::Defined(&model.operators[id.index()].body))
-            }
-            ExprKind::RecordSet(fields) => {
-                composite(fields.iter().map(|(_, set)| set).collect(), None)
-            }
-            ExprKind::FunctionSet(domain, range) => composite(vec![&**range], Some(&**domain)),
-            ExprKind::Builtin(op, args) => match op.id {
-                Op::Union => Some(TestableSet::Union(&args[0], &args[1])),
-                Op::Difference => Some(TestableSet::Difference(&args[0], &args[1])),
-                Op::Seq | Op::PowerSet | Op::Product => composite(args.iter().collect(), None),
-                _ => None,
-            },
-            _ => None,
-        }
-    }
-
     /// Generates `x \in set` if `set` is built from an opaque set. Returns `None` if the general code applies.
     pub(super) fn opaque_membership(&self, x: &Expr, set: &Expr, s: &Scope) -> Option<Rust> {
-        match self.testable(set)? {
+        match testable(self.model, set)? {
             TestableSet::Opaque(opaque) => {
                 let code = self.code(x, None, s);
                 let element = Type::Opaque(opaque.name);
@@ -215,7 +115,7 @@ impl<'m> Emitter<'m> {
     /// Generates a test that `x`, a reference to a dynamic `Value`, is in `set`, if `set` is built from an opaque set.
     /// Returns `None` if the general code applies.
     pub(super) fn opaque_value_in(&self, x: &Rust, set: &Expr, s: &Scope) -> Option<Rust> {
-        match self.testable(set)? {
+        match testable(self.model, set)? {
             TestableSet::Opaque(opaque) => {
                 let name = &*opaque.name;
                 let samples = self.by_ref(set, &Type::Set(Box::new(Type::Value)), s);
@@ -238,7 +138,7 @@ impl<'m> Emitter<'m> {
         let ([a, b], Op::SubsetEq) = (args, op.id) else {
             return None;
         };
-        let test = match self.testable(b)? {
+        let test = match testable(self.model, b)? {
             TestableSet::Opaque(opaque)
                 if self.type_of(a) == Type::Set(Box::new(Type::Opaque(opaque.name))) =>
             {
@@ -254,16 +154,4 @@ impl<'m> Emitter<'m> {
         };
         Some(Code::owned(test, Type::Bool))
     }
-}
-
-/// Returns the error for `e`, a use of an opaque set in production that is not a membership test.
-fn enumerated(e: &Expr, opaque: &OpaqueType) -> Diagnostic {
-    let name = opaque.name;
-    let rust = opaque.rust_text();
-    Diagnostic::error("opaque-enumerated", e.span, format!("production cannot enumerate `{name}`"))
-        .because(format!("this set has every value of the Rust type `{rust}`, so only `\\in {name}` can be evaluated"))
-        .help(
-            "choose values in a mapping macro and read them through a `ref` parameter; start a function over the set \
-             as `<<>>`, and add entries with `(key :> value) @@ f`",
-        )
 }

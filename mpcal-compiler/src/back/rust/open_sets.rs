@@ -26,7 +26,7 @@ impl Emitter<'_> {
         let warning = Diagnostic::warning("open-set", assumption.span, message)
             .because(format!("nodes have no value for `{}`, which only the checker uses", constant.name))
             .help("write its value here; if the assumption only bounds the check, make it an invariant");
-        self.problems.borrow_mut().push(warning);
+        self.report(warning);
     }
 
     /// Generates `a \subseteq b` if `op` is that operator and `a` mentions an open set. `b` may be infinite.

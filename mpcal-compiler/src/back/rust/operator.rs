@@ -4,20 +4,29 @@
 //! a Rust operator. TLA+ evaluates arguments and `LET` definitions lazily. An argument or definition is therefore
 //! wrapped in `rt::lazy` if it can fail and may go unused.
 
+use std::cell::OnceCell;
 use std::rc::Rc;
 
 use proc_macro2::Ident;
 use quote::quote;
 
+use super::analysis::last_use::mutates_argument;
 use super::code::{Code, Scope, ValueCategory};
 use super::expression::{rust, Precedence, Rust, TemplatePart};
-use super::last_use::mutates_argument;
 use super::names::ident;
+use super::output::{EmittedOperator, Report};
 use super::signature::instantiate;
-use super::{EmittedOperator, Emitter};
+use super::Emitter;
 use crate::base::operators::{Op, Operator, Runtime};
-use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition, OperatorId};
+use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition, Literal, OperatorId};
 use crate::ir::types::{Type, MAX_TUPLE};
+
+/// An operator with parameters that a `LET` defines.
+pub(super) struct LetOperator {
+    definition: LetDefinition,
+    /// The name of its [deferring closure](Emitter::deferring_closure), once a call has needed one.
+    deferring_name: OnceCell<Ident>,
+}
 
 impl Emitter<'_> {
     /// Generates a call of a user-defined operator, inlining the operator if an argument must be evaluated lazily.
@@ -38,10 +47,8 @@ impl Emitter<'_> {
             .zip(&definition.parameters)
             .map(argument)
             .collect();
-        if !definition.recursive
-            && self.has_lazy_argument(&definition.parameters, &definition.body, &args)
-        {
-            let inner = Scope::of_constants(s.constants.clone());
+        if !definition.recursive && self.has_lazy_argument(&definition.parameters, &args) {
+            let inner = s.for_inlining();
             return self.inline_call(
                 &definition.parameters,
                 &definition.body,
@@ -55,7 +62,7 @@ impl Emitter<'_> {
         let name = self.operator_name(&definition.name);
         let call = rust!(#constants.#name(#(#args),*));
         match emitted {
-            EmittedOperator::Const(name) => Code::new(rust!(#name), ValueCategory::Place, ty),
+            EmittedOperator::Const(name, _) => Code::new(rust!(#name), ValueCategory::Place, ty),
             EmittedOperator::InProgress | EmittedOperator::Method(_, true) => {
                 Code::owned(call.tried(), ty)
             }
@@ -64,11 +71,11 @@ impl Emitter<'_> {
     }
 
     /// Returns `true` if a call must evaluate one of `args` lazily. That is necessary if the argument can fail and the
-    /// operator's `body` may never use it. Evaluating it before the call could then fail where TLC does not.
-    fn has_lazy_argument(&self, parameters: &[BoundId], body: &Expr, args: &[Rust]) -> bool {
+    /// operator may never use it. Evaluating it before the call could then fail where TLC does not.
+    fn has_lazy_argument(&self, parameters: &[BoundId], args: &[Rust]) -> bool {
         args.iter()
             .zip(parameters)
-            .any(|(a, p)| a.fails() && !self.is_strict_in(body, *p))
+            .any(|(a, p)| a.fails() && !self.strictness.is_strict(*p))
     }
 
     /// Generates a call by inlining the operator's `body`, which lets the arguments be evaluated lazily. `s` is the
@@ -88,7 +95,7 @@ impl Emitter<'_> {
             let t = self.types.bounds[p.index()].clone();
             let name = self.fresh_name(&self.name(&self.model.bound(*p).name), &taken);
             let value = self.argument(a, &t, s);
-            let form = if value.fails() && !self.is_strict_in(body, *p) {
+            let form = if value.fails() && !self.strictness.is_strict(*p) {
                 let value = self.owned(a, &t, s).closure(&rust!(), &self.rust_type(&t));
                 lets.push(rust!(let #name = rt::lazy(#value);));
                 ValueCategory::Deferred
@@ -100,127 +107,129 @@ impl Emitter<'_> {
                     ValueCategory::Ref
                 }
             };
-            taken
-                .bounds
-                .insert(*p, Code::new(rust!(#name), form, t.clone()));
-            inner.bounds.insert(*p, Code::new(rust!(#name), form, t));
+            taken.bind(*p, &name, form, t.clone());
+            inner.bind(*p, &name, form, t);
         }
         let body = self.owned(body, &ty, &inner);
         Code::owned(Rust::block(&lets, body), ty)
     }
 
-    /// Returns a count that grows whenever generated code depends on an unsupported expression.
-    fn failure_count(&self) -> usize {
-        let problems = self.problems.borrow();
-        let unsupported = problems
-            .iter()
-            .filter(|problem| problem.code == "rust-unsupported");
-        unsupported.count() + self.failed_reuse_count.get()
-    }
-
     /// Returns the Rust item for an operator, generating it on first use.
     pub(super) fn operator(&self, id: OperatorId) -> EmittedOperator {
-        if let Some(cached) = self.operators.borrow().get(&id) {
-            if self.failed_operators.borrow().contains(&id) {
-                self.failed_reuse_count
-                    .set(self.failed_reuse_count.get() + 1);
-            }
-            return cached.clone();
+        let known = self.output.borrow().operators.get(&id).cloned();
+        if let Some(emitted) = known {
+            let reused_failure = self.output.borrow().failures.get(&id).cloned();
+            self.keep(Report {
+                reused_failure,
+                ..Report::default()
+            });
+            return emitted;
         }
 
-        let failure_count = self.failure_count();
-        self.operators
-            .borrow_mut()
-            .insert(id, EmittedOperator::InProgress);
+        let record = |emitted| self.output.borrow_mut().operators.insert(id, emitted);
+        record(EmittedOperator::InProgress);
+        let (emitted, report) = self.attempt(|| self.operator_item(id));
+        record(emitted.clone());
+
+        if let Some(failure) = report.unsupported().or(report.reused_failure.as_ref()) {
+            self.output
+                .borrow_mut()
+                .failures
+                .insert(id, failure.clone());
+        }
+        self.keep(report);
+        emitted
+    }
+
+    /// Generates an operator as a `const` if it is a literal, and otherwise as a method.
+    fn operator_item(&self, id: OperatorId) -> EmittedOperator {
         let definition = &self.model.operators[id.index()];
         let ty = self.type_of(&definition.body);
         let rust = self.rust_type(&ty);
         let doc = self.operator_doc(definition);
-        let literal = matches!(
-            definition.body.kind,
-            ExprKind::Bool(_) | ExprKind::Int(_) | ExprKind::Str(_)
-        );
-        let emitted = if literal
-            && definition.parameters.is_empty()
-            && matches!(ty, Type::Bool | Type::Int | Type::Str)
-        {
-            let name = self.const_name(&definition.name);
-            EmittedOperator::Const(name)
-        } else {
-            let mut scope = Scope::of_constants(rust!(self));
-            let mut parameters = Vec::new();
-            for p in &definition.parameters {
-                let bound = self.model.bound(*p);
-                if bound.arity > 0 {
-                    self.unsupported(
-                        bound.span,
-                        "an operator that takes an operator",
-                        "this use of a higher-order operator is not supported",
-                    );
-                }
-                let name = self.name(&bound.name);
-                let t = self.types.bounds[p.index()].clone();
-                let by_value = self.takes_by_value(*p, &definition.body);
-                let rust = if by_value {
-                    self.rust_type(&t)
-                } else {
-                    self.parameter_type(&t)
-                };
-                parameters.push(quote!(#name: #rust));
-                if by_value {
-                    scope.movable.insert(*p);
-                }
-                let form = if by_value || t.is_copy() {
-                    ValueCategory::Place
-                } else {
-                    ValueCategory::Ref
-                };
-                scope.bounds.insert(*p, Code::new(rust!(#name), form, t));
-            }
-            let body = match definition.recursive {
-                true => self.recursive_body(id, &ty, &scope),
-                false => self.owned(&definition.body, &ty, &scope),
-            };
-            let can_fail = definition.recursive || body.fails();
-            let fails = self
-                .interface
-                .operators
-                .get(&id)
-                .copied()
-                .unwrap_or(can_fail);
 
-            let name = self.operator_name(&definition.name);
-            let tokens = if fails {
-                let result = if definition.recursive {
-                    body
-                } else {
-                    body.into_result()
-                }
-                .in_braces();
-                quote! {
-                    #doc
-                    pub fn #name(&self #(, #parameters)*) -> rt::Eval<#rust> { #result }
-                }
-            } else {
-                let body = if can_fail {
-                    let plan = body.into_result();
-                    rust!(rt::infallible(|| #plan))
-                } else {
-                    body.in_braces()
-                };
-                quote! {
-                    #doc
-                    pub fn #name(&self #(, #parameters)*) -> #rust { #body }
-                }
-            };
-            EmittedOperator::Method(tokens, fails)
+        let literal = match (&definition.body.kind, &ty) {
+            (ExprKind::Bool(b), Type::Bool) => Some(Literal::Bool(*b)),
+            (ExprKind::Int(n), Type::Int) => Some(Literal::Int(*n)),
+            (ExprKind::Str(text), Type::Str) => Some(Literal::Str(*text)),
+            _ => None,
         };
-
-        if self.failure_count() > failure_count {
-            self.failed_operators.borrow_mut().insert(id);
+        if let Some(literal) = literal.filter(|_| definition.parameters.is_empty()) {
+            let name = self.const_name(&definition.name);
+            let value = self.literal(&literal, &ty);
+            return EmittedOperator::Const(
+                name.clone(),
+                quote!(#doc pub const #name: #rust = #value;),
+            );
         }
-        self.operators.borrow_mut().insert(id, emitted.clone());
-        emitted
+
+        let mut scope = Scope::of_constants(rust!(self));
+        let mut parameters = Vec::new();
+        for p in &definition.parameters {
+            let bound = self.model.bound(*p);
+            if bound.arity > 0 {
+                self.unsupported(
+                    bound.span,
+                    "an operator that takes an operator",
+                    "this use of a higher-order operator is not supported",
+                );
+            }
+            let name = self.name(&bound.name);
+            let t = self.types.bounds[p.index()].clone();
+            let by_value = self.takes_by_value(*p, &definition.body);
+            let rust = if by_value {
+                self.rust_type(&t)
+            } else {
+                self.parameter_type(&t)
+            };
+            parameters.push(quote!(#name: #rust));
+            let form = if by_value || t.is_copy() {
+                ValueCategory::Place
+            } else {
+                ValueCategory::Ref
+            };
+            scope.bind(*p, &name, form, t);
+            if by_value {
+                self.allow_moves(*p, &[], &definition.body, &mut scope);
+            }
+        }
+        let body = match definition.recursive {
+            true => self.recursive_body(id, &ty, &scope),
+            false => self.owned(&definition.body, &ty, &scope),
+        };
+        let can_fail = definition.recursive || body.fails();
+        let fails = self
+            .interface
+            .operators
+            .get(&id)
+            .copied()
+            .unwrap_or(can_fail);
+
+        let name = self.operator_name(&definition.name);
+        let tokens = if fails {
+            let result = if definition.recursive {
+                body
+            } else {
+                body.into_result()
+            }
+            .in_braces();
+            quote! {
+                #doc
+                pub fn #name(&self #(, #parameters)*) -> rt::Eval<#rust> { #result }
+            }
+        } else {
+            let body = if can_fail {
+                let plan = body.into_result();
+                rust!(rt::infallible(|| #plan))
+            } else {
+                body.in_braces()
+            };
+            quote! {
+                #doc
+                pub fn #name(&self #(, #parameters)*) -> #rust { #body }
+            }
+        };
+        EmittedOperator::Method(tokens, fails)
     }
 
     /// Generates a call of an operator that is defined in a `LET`.
@@ -235,9 +244,9 @@ impl Emitter<'_> {
             return Code::owned(rust!(rt::Value::DEFAULT_INIT), Type::Value);
         };
         let name = &code.rust;
-        let definition = self.let_operators.borrow().get(&id).cloned();
+        let operator = s.let_operators.get(&id);
         let argument = |(at, a): (usize, &Expr)| {
-            let parameter = definition.as_ref().and_then(|d| d.parameters.get(at));
+            let parameter = operator.and_then(|o| o.definition.parameters.get(at));
             self.by_ref(
                 a,
                 parameter.map_or(self.types.of(a.id), |p| &self.types.bounds[p.index()]),
@@ -246,29 +255,28 @@ impl Emitter<'_> {
         };
         let values: Vec<_> = args.iter().enumerate().map(argument).collect();
         // Inline only one level deep, because operators that call each other would multiply the code size.
-        let is_inside = self.is_in_let_operator.get();
-        match definition.filter(|d| self.has_lazy_argument(&d.parameters, &d.body, &values)) {
-            Some(d) if is_inside => Code::owned(self.deferring_call(&d, args, s), ty),
-            Some(d) => {
-                self.is_in_let_operator.set(true);
-                let code = self.inline_call(&d.parameters, &d.body, args, ty, s.clone(), s);
-                self.is_in_let_operator.set(false);
-                code
+        match operator.filter(|o| self.has_lazy_argument(&o.definition.parameters, &values)) {
+            Some(operator) if s.is_in_let_operator => {
+                Code::owned(self.deferring_call(operator, args, s), ty)
+            }
+            Some(operator) => {
+                let LetDefinition {
+                    parameters, body, ..
+                } = &operator.definition;
+                let mut inside = s.clone();
+                inside.is_in_let_operator = true;
+                self.inline_call(parameters, body, args, ty, inside.clone(), &inside)
             }
             None => Code::owned(rust!(#name(#(#values),*)).tried(), ty),
         }
     }
 
     /// Generates a call of the [deferring closure](Self::deferring_closure) of a `LET` operator.
-    fn deferring_call(&self, definition: &LetDefinition, args: &[Expr], s: &Scope) -> Rust {
+    fn deferring_call(&self, operator: &LetOperator, args: &[Expr], s: &Scope) -> Rust {
+        let definition = &operator.definition;
         let written = self.model.bound(definition.bound).name;
         let fresh = self.fresh_name(&self.name(&format!("{written}Deferring").into()), s);
-        let name = self
-            .deferring_closures
-            .borrow_mut()
-            .entry(definition.bound)
-            .or_insert(fresh)
-            .clone();
+        let name = operator.deferring_name.get_or_init(|| fresh);
 
         let mut results = Vec::new();
         for (argument, parameter) in args.iter().zip(&definition.parameters) {
@@ -284,32 +292,29 @@ impl Emitter<'_> {
     /// Generates a second closure for a `LET` operator, if a call needs one. It takes the result of each argument, and
     /// raises an error only where the parameter is used.
     fn deferring_closure(&self, definition: &LetDefinition, s: &Scope) -> Option<Rust> {
-        let name = self
-            .deferring_closures
-            .borrow_mut()
-            .remove(&definition.bound)?;
+        let name = s
+            .let_operators
+            .get(&definition.bound)?
+            .deferring_name
+            .get()?;
 
         let mut scope = s.clone();
+        scope.is_in_let_operator = true;
         let mut parameters = Vec::new();
         for parameter in &definition.parameters {
             let name = self.name(&self.model.bound(*parameter).name);
             let ty = self.types.bounds[parameter.index()].clone();
             let rust = self.rust_type(&ty);
             parameters.push(rust!(#name: rt::Eval<#rust>));
-            scope.bounds.insert(
-                *parameter,
-                Code::new(rust!(#name), ValueCategory::Deferred, ty),
-            );
+            scope.bind(*parameter, &name, ValueCategory::Deferred, ty);
         }
 
         let ty = self.type_of(&definition.body);
         let rust = self.rust_type(&ty);
-        let was_inside = self.is_in_let_operator.replace(true);
         let body = self
             .owned(&definition.body, &ty, &scope)
             .into_result()
             .in_braces();
-        self.is_in_let_operator.set(was_inside);
         Some(rust!(let #name = |#(#parameters),*| -> rt::Eval<#rust> { #body };))
     }
 
@@ -323,37 +328,22 @@ impl Emitter<'_> {
     ) -> Code {
         let mut inner = s.clone();
         let mut lets = Vec::new();
-        let strict = self.strict_definitions(definitions, body);
-        for (n, (d, is_strict)) in definitions.iter().zip(&strict).enumerate() {
+        for (n, d) in definitions.iter().enumerate() {
             let name = self.name(&self.model.bound(d.bound).name);
             let t = self.type_of(&d.body);
             let rust = self.rust_type(&t);
             if d.parameters.is_empty() {
                 let value = self.owned(&d.body, &t, &inner);
-                if value.fails() && !*is_strict {
+                if value.fails() && !self.strictness.is_strict(d.bound) {
                     let value = value.closure(&rust!(), &rust);
                     lets.push(rust!(let #name = rt::lazy(#value);));
-                    inner
-                        .bounds
-                        .insert(d.bound, Code::new(rust!(#name), ValueCategory::Deferred, t));
+                    inner.bind(d.bound, &name, ValueCategory::Deferred, t);
                 } else {
-                    self.find_last_uses_in_let(
-                        d.bound,
-                        &t,
-                        &definitions[n + 1..],
-                        &strict[n + 1..],
-                        body,
-                    );
                     lets.push(rust!(let #name = #value;));
-                    inner
-                        .bounds
-                        .insert(d.bound, Code::new(rust!(#name), ValueCategory::Place, t));
-                    inner.movable.insert(d.bound);
+                    inner.bind(d.bound, &name, ValueCategory::Place, t);
+                    self.allow_moves(d.bound, &definitions[n + 1..], body, &mut inner);
                 }
             } else {
-                self.let_operators
-                    .borrow_mut()
-                    .insert(d.bound, Rc::new(d.clone()));
                 let mut scope = inner.clone();
                 let mut parameters = Vec::new();
                 for p in &d.parameters {
@@ -361,15 +351,17 @@ impl Emitter<'_> {
                     let t = self.types.bounds[p.index()].clone();
                     let rust = self.rust_type(&t);
                     parameters.push(rust!(#name: &#rust));
-                    scope
-                        .bounds
-                        .insert(*p, Code::new(rust!(#name), ValueCategory::Ref, t));
+                    scope.bind(*p, &name, ValueCategory::Ref, t);
                 }
                 let value = self.owned(&d.body, &t, &scope).into_result().in_braces();
                 lets.push(rust!(let #name = |#(#parameters),*| -> rt::Eval<#rust> { #value };));
-                inner
-                    .bounds
-                    .insert(d.bound, Code::new(rust!(#name), ValueCategory::Owned, t));
+                inner.bind(d.bound, &name, ValueCategory::Owned, t);
+
+                let operator = LetOperator {
+                    definition: d.clone(),
+                    deferring_name: OnceCell::new(),
+                };
+                inner.let_operators.insert(d.bound, Rc::new(operator));
             }
         }
         let body = self.owned(body, &ty, &inner);
@@ -628,9 +620,7 @@ impl Emitter<'_> {
                 let mut patterns = Vec::new();
                 for (n, t) in names.iter().zip(elements) {
                     let name = self.name(&self.model.bound(*n).name);
-                    inner
-                        .bounds
-                        .insert(*n, Code::new(rust!(#name), ValueCategory::Ref, t.clone()));
+                    inner.bind(*n, &name, ValueCategory::Ref, t.clone());
                     patterns.push(name);
                 }
                 let t = want.cloned().unwrap_or_else(|| self.type_of(body));

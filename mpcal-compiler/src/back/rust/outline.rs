@@ -280,7 +280,7 @@ impl Emitter<'_> {
         });
         // The second attempt passes only names, which cannot change how the body is generated.
         // A failure is remembered, because each enclosing macro would otherwise double the number of attempts.
-        let failed_count = usize::from(members.names_only.borrow().contains(&id));
+        let failed_count = usize::from(members.borrow().names_only.contains(&id));
         for passes_expressions in [true, false].into_iter().skip(failed_count) {
             let mut inner = scope.clone();
             let mut body = body.clone();
@@ -288,27 +288,21 @@ impl Emitter<'_> {
             if passed.keeps_expression && statement_count <= SHORT_MACRO {
                 return None;
             }
-            let before = (
-                members.methods.borrow().len(),
-                self.problems.borrow().len(),
-                self.converts_argument.take(),
-            );
-            let tokens = self.method_call(&heading, &body, &passed.arguments, &inner);
-            let is_worse = self.converts_argument.get() || self.problems.borrow().len() > before.1;
+            let method_count = members.borrow().methods.len();
+            let (tokens, report) =
+                self.attempt(|| self.method_call(&heading, &body, &passed.arguments, &inner));
+            let is_worse = report.converts_argument || !report.problems.is_empty();
             if is_worse
                 && passed
                     .arguments
                     .iter()
                     .any(|argument| argument.subject.is_none())
             {
-                members.names_only.borrow_mut().insert(id);
-                members.methods.borrow_mut().truncate(before.0);
-                self.problems.borrow_mut().truncate(before.1);
-                self.converts_argument.set(before.2);
+                members.borrow_mut().names_only.insert(id);
+                members.borrow_mut().methods.truncate(method_count);
                 continue;
             }
-            self.converts_argument
-                .set(before.2 || self.converts_argument.get());
+            self.keep(report);
             let comments = self.comments_up_to(Some(id), !passed.is_complete, scope);
             let reads = passed.reads;
             return Some(quote!(#comments #reads #tokens));

@@ -6,7 +6,7 @@ use super::code::{Code, Scope, ValueCategory};
 use super::expression::{rust, Rust, TemplatePart};
 use super::names::ident;
 use super::Emitter;
-use crate::ir::resolved::{BoundId, Expr, ExprKind, PathStep, Update, VariableId};
+use crate::ir::resolved::{Expr, ExprKind, PathStep, Update, VariableId};
 use crate::ir::types::{Tag, Type};
 
 impl Emitter<'_> {
@@ -223,10 +223,8 @@ impl Emitter<'_> {
                 let ty = self.type_of(e);
                 let value = self.owned(e, &ty, s);
                 lets = rust!(#lets let #name = #value;);
-                // Synthetic ids count down from `u32::MAX`, so they cannot collide with the model's bound names.
-                let bound = BoundId(u32::MAX - s.bounds.len() as u32);
-                s.bounds
-                    .insert(bound, Code::new(rust!(#name), ValueCategory::Place, ty));
+                let bound = s.new_bound();
+                s.bind(bound, &name, ValueCategory::Place, ty);
                 PathStep::Index(Expr {
                     kind: ExprKind::Bound(bound),
                     ..e.clone()

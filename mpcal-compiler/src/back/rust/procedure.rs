@@ -10,6 +10,7 @@ use std::rc::Rc;
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
+use super::analysis::definite_assignment::assigned_at_entry;
 use super::code::{Code, Scope, ValueCategory};
 use super::expression::rust;
 use super::name_allocator::{LabelNames, NameSet};
@@ -271,8 +272,8 @@ impl Emitter<'_> {
         }
         scope.in_procedure = true;
         scope.open_frame = Self::open_frame(instance);
-        scope.assigned =
-            Rc::new(self.definitely_assigned(&self.normal.procedures[instance.procedure.index()]));
+        let body = &self.normal.procedures[instance.procedure.index()];
+        scope.assigned = Rc::new(assigned_at_entry(body, &self.slots));
         scope
     }
 

@@ -8,7 +8,7 @@ use std::rc::Rc;
 
 use proc_macro2::Ident;
 
-use super::code::{Code, Scope};
+use super::code::{Code, Scope, ValueCategory};
 use super::expression::{rust, Rust};
 use super::Emitter;
 use crate::ir::production;
@@ -56,11 +56,11 @@ impl Emitter<'_> {
     pub(super) fn recursive_body(&self, id: OperatorId, ty: &Type, scope: &Scope) -> Rust {
         let definition = &self.model.operators[id.index()];
         let name = &*definition.name;
-        if !self.unoptimized && is_memoized(self.model, id) {
+        if !self.flags.unoptimized && is_memoized(self.model, id) {
             return self.memoized(id, ty, scope);
         }
 
-        let calls = if self.unoptimized {
+        let calls = if self.flags.unoptimized {
             Vec::new()
         } else {
             tail_calls(&definition.body, id)
@@ -114,12 +114,15 @@ impl Emitter<'_> {
         for (_, parameter) in &changed {
             let mut argument = scope.bounds[parameter].clone();
             argument.is_last_use = true;
-            self.bind_owned(
+            inner.bounds.insert(
                 *parameter,
-                argument.rust.clone(),
-                &definition.body,
-                &mut inner,
+                Code::new(
+                    argument.rust.clone(),
+                    ValueCategory::Place,
+                    argument.ty.clone(),
+                ),
             );
+            self.allow_moves(*parameter, &[], &definition.body, &mut inner);
             names.push(argument.rust.clone());
             initial.push(argument.into_owned());
         }

@@ -4,7 +4,7 @@ use proc_macro2::{Literal, TokenStream};
 use quote::{quote, ToTokens};
 
 use super::analysis::uses::is_used_once;
-use super::code::{Code, Scope, ValueCategory};
+use super::code::{Scope, ValueCategory};
 use super::expression::{mentions, rust, Rust, TemplatePart};
 use super::names::ident;
 use super::outline::Branch;
@@ -231,17 +231,11 @@ impl Emitter<'_> {
         scope: &mut Scope,
         end: &dyn Fn(&Scope) -> TokenStream,
     ) -> TokenStream {
-        let call_count = |scope: &Scope| {
-            scope
-                .members
-                .as_ref()
-                .map(|members| members.call_count.get())
-        };
         let regions = &self.model.regions;
         let mut out = TokenStream::new();
-        let mut count_at_frame = call_count(scope);
+        let mut count_at_frame = scope.call_count();
         loop {
-            let count = call_count(scope);
+            let count = scope.call_count();
             let (tokens, step_count, is_last) =
                 match (self.macro_call(steps, context.end, scope), steps.first()) {
                     (Some(call), _) => (call.tokens, call.step_count, call.has_end),
@@ -517,9 +511,7 @@ impl Emitter<'_> {
 
     pub(super) fn bind(&self, bound: BoundId, ty: Type, scope: &mut Scope) -> proc_macro2::Ident {
         let name = self.fresh_name(&self.name(&self.model.bound(bound).name), scope);
-        scope
-            .bounds
-            .insert(bound, Code::new(rust!(#name), ValueCategory::Place, ty));
+        scope.bind(bound, &name, ValueCategory::Place, ty);
         name
     }
 
@@ -539,14 +531,15 @@ impl Emitter<'_> {
         let t = self.types.bounds[bound.index()].clone();
         let value = self.owned(value, &t, scope);
         let name = self.bind(bound, t.clone(), scope);
-        if !value.fails() || self.is_used_before_blocking(bound, rest, context.end) {
+        if !value.fails()
+            || self
+                .strictness
+                .is_used_before_blocking(bound, rest, context.end)
+        {
             move_if_used_once(bound, rest, context.end, scope);
             return quote!(let #name = #value;);
         }
-        scope.bounds.insert(
-            bound,
-            Code::new(rust!(#name), ValueCategory::Deferred, t.clone()),
-        );
+        scope.bind(bound, &name, ValueCategory::Deferred, t.clone());
         let rust = self.rust_type(&t);
         let value = value.into_result();
         quote!(let #name: rt::Eval<#rust> = rt::deferred(|| #value);)

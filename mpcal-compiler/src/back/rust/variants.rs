@@ -186,7 +186,7 @@ impl Emitter<'_> {
     /// Recognizes a condition that starts with a test of a record's tag field, such as `m.kind = "vote" /\ …`. Returns
     /// `None` for any other condition, or if a `match` cannot keep the record borrowed.
     fn variant_test<'e>(&self, c: &'e Expr, s: &Scope) -> Option<TagTest<'e>> {
-        if self.unoptimized {
+        if self.flags.unoptimized {
             return None;
         }
         let (first, guard) = match &c.kind {
@@ -293,8 +293,7 @@ impl Emitter<'_> {
             .iter()
             .map(|arm| self.variants_with(&arm.test.tags, id))
             .collect::<Option<_>>()?;
-        let call_count = || s.members.as_ref().map(|members| members.call_count.get());
-        let calls_before = call_count();
+        let calls_before = s.call_count();
         let mut remaining: Vec<_> = (0..self.types.records[id].shapes.len())
             .map(|at| (at, None))
             .collect();
@@ -325,7 +324,7 @@ impl Emitter<'_> {
         });
         // A method borrows the whole process, so the arms that call one need a copy of a variable.
         let is_copied =
-            call_count() != calls_before && mentions(&scrutinee.rust.to_token_stream(), "self");
+            s.call_count() != calls_before && mentions(&scrutinee.rust.to_token_stream(), "self");
         let scrutinee = if is_copied {
             scrutinee.into_owned().borrowed()
         } else {

@@ -1,17 +1,35 @@
 //! Queries about the names that code uses.
 //!
-//! The code is the rest of a block: some steps, and the terminator that follows them if it is known. These are no
-//! tables, because outlining rewrites a macro's body for each call.
+//! Most take the rest of a block: some steps, and the terminator that follows them if it is known. Their answers are
+//! not computed in advance, because outlining rewrites a macro's body for each call.
 
 use std::collections::HashSet;
 
 use crate::base::operators::Op;
-use crate::ir::normal::{End, Step};
-use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, OperatorId, VariableId};
+use crate::ir::normal::{End, Normal, Step};
+use crate::ir::production;
+use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, Model, OperatorId, VariableId};
+use crate::middle::infer::Types;
 use crate::middle::plan::terms::is_name;
 
+/// Returns the outermost expressions of all initial values, critical sections and uses of mapping macros.
+pub(super) fn code_of<'m>(model: &'m Model, normal: &'m Normal, types: &'m Types) -> Vec<&'m Expr> {
+    let initials = model.variables.iter().map(|variable| &variable.initial);
+    let mut all: Vec<_> = initials.filter_map(production::expression).collect();
+
+    let bodies = normal.archetypes.iter().chain(&normal.procedures);
+    for section in bodies.flat_map(|body| &body.sections) {
+        section.block.each_expr(&mut |e| all.push(e));
+    }
+    for usage in &types.mappings {
+        all.extend(expressions(&usage.read, None));
+        all.extend(expressions(&usage.write, None));
+    }
+    all
+}
+
 /// Returns the outermost expressions of `steps` and `end`, including those of their branches, in source order.
-pub(crate) fn expressions<'e>(steps: &'e [Step], end: Option<&'e End>) -> Vec<&'e Expr> {
+fn expressions<'e>(steps: &'e [Step], end: Option<&'e End>) -> Vec<&'e Expr> {
     let mut all = Vec::new();
     for step in steps {
         step.each(&mut |step| step.each_expr(&mut |e| all.push(e)));
@@ -165,4 +183,45 @@ pub(crate) fn is_pure(model: &Model, e: &Expr, seen: &mut HashSet<OperatorId>) -
         // The program supplies a constant operator.
         kind => matches!(kind, ExprKind::CallConstant(..)),
     })
+}
+
+/// Recognizes `[key \in DOMAIN f \ keys |-> f[key]]`, the TLA+ idiom for removing `keys` from the function `f`.
+/// `bindings` and `body` are the parts before and after the `|->`. Returns `f` and `keys`, or `None` if the idiom
+/// does not match.
+pub(crate) fn match_key_removal<'e>(
+    bindings: &'e [Binding],
+    body: &'e Expr,
+) -> Option<(&'e Expr, &'e Expr)> {
+    let [Binding {
+        set,
+        names,
+        tuple: false,
+    }] = bindings
+    else {
+        return None;
+    };
+    let (ExprKind::Builtin(difference, sides), ExprKind::Index(f, key)) = (&set.kind, &body.kind)
+    else {
+        return None;
+    };
+    let ([name], ExprKind::Bound(bound), Op::Difference) = (&names[..], &key.kind, difference.id)
+    else {
+        return None;
+    };
+    let ExprKind::Builtin(domain, of) = &sides[0].kind else {
+        return None;
+    };
+    let is_match = domain.id == Op::Domain && name == bound && is_same_place(&of[0], f);
+    is_match.then_some((&**f, &sides[1]))
+}
+
+/// Returns `true` if `a` and `b` both refer to the same variable or bound name, or to the same nested field of it, such
+/// as `x.f.g`. Any other kind of expression gives `false`.
+pub(crate) fn is_same_place(a: &Expr, b: &Expr) -> bool {
+    match (&a.kind, &b.kind) {
+        (ExprKind::Bound(a), ExprKind::Bound(b)) => a == b,
+        (ExprKind::Variable(a), ExprKind::Variable(b)) => a == b,
+        (ExprKind::Field(a, x), ExprKind::Field(b, y)) => x == y && is_same_place(a, b),
+        _ => false,
+    }
 }

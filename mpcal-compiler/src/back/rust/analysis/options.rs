@@ -5,15 +5,16 @@
 
 use std::collections::BTreeSet;
 
+use super::uses::code_of;
 use crate::base::edition::Edition;
 use crate::ir::normal::Normal;
 use crate::ir::production;
-use crate::ir::resolved::{Expr, ExprKind, Model};
+use crate::ir::resolved::{ExprKind, Model};
 use crate::ir::types::{Record, Tag, Type, MAX_DEPTH};
 use crate::middle::infer::Types;
 
 /// Returns the indices in `types.enums` of the types that are an `Option`.
-pub(super) fn find(model: &Model, normal: &Normal, types: &Types) -> BTreeSet<usize> {
+pub(crate) fn find(model: &Model, normal: &Normal, types: &Types) -> BTreeSet<usize> {
     if model.edition < Edition::Second {
         return BTreeSet::new();
     }
@@ -39,7 +40,7 @@ pub(super) fn find(model: &Model, normal: &Normal, types: &Types) -> BTreeSet<us
     (0..types.enums.len()).filter(is_option).collect()
 }
 
-pub(super) fn holds_model_values(t: &Type) -> bool {
+pub(crate) fn holds_model_values(t: &Type) -> bool {
     matches!(t, Type::Atom | Type::Opaque(_))
         || matches!(t, Type::Kinds(_, kinds) if kinds.iter().any(holds_model_values))
 }
@@ -67,28 +68,8 @@ fn compared_across_variants(record: &Record) -> Vec<&Type> {
 
 /// Returns the type of each `CHOOSE` in the generated code.
 fn chosen_types<'m>(model: &'m Model, normal: &'m Normal, types: &'m Types) -> Vec<&'m Type> {
-    let mut roots: Vec<&Expr> = production::roots(model, normal);
-    roots.extend(
-        model
-            .variables
-            .iter()
-            .filter_map(|variable| production::expression(&variable.initial)),
-    );
-    for section in normal
-        .archetypes
-        .iter()
-        .chain(&normal.procedures)
-        .flat_map(|body| &body.sections)
-    {
-        section.block.each_expr(&mut |e| roots.push(e));
-    }
-    for step in types
-        .mappings
-        .iter()
-        .flat_map(|usage| usage.read.iter().chain(&usage.write))
-    {
-        step.each(&mut |step| step.each_expr(&mut |e| roots.push(e)));
-    }
+    let mut roots = production::roots(model, normal);
+    roots.extend(code_of(model, normal, types));
 
     let mut chosen = Vec::new();
     production::walk(model, roots, &mut |e, pending| {

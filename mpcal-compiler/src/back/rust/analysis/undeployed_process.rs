@@ -11,7 +11,7 @@ use crate::ir::storage::{Backing, ParameterStorage, ProcessStorage};
 use crate::syntax::ast::Fairness;
 
 /// Warns of each plain process that the generated nodes would miss.
-pub(super) fn warn(model: &Model, normal: &Normal, out: &mut Diagnostics) {
+pub(crate) fn warn(model: &Model, normal: &Normal, out: &mut Diagnostics) {
     let instances = ProcessStorage::of_instances(model, normal);
     let sections = |storage: &ProcessStorage<'_>| {
         &normal.archetypes[storage.process.archetype.index()].sections
