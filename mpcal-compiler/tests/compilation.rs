@@ -270,6 +270,18 @@ fn a_variable_has_a_value_if_every_path_assigns_it() {
 }
 
 #[test]
+fn an_unsupported_operator_is_reported_in_the_argument_of_a_macro() {
+    let text = "---- MODULE m ----\nEXTENDS Naturals, FiniteSets\nSize == Cardinality(Nat)\n\
+                (* --mpcal M { macro Store(value) { n := value; } \
+                archetype A() variables n = 0; { l: Store(Size); } \
+                process (p = 1) == instance A(); } *)\n====";
+    let model = Compilation::new(Source::new("m.tla", text), &|_| None, Options::default());
+
+    assert!(model.rust().is_none());
+    assert!(model.report(false).contains("`Nat` cannot be compiled"));
+}
+
+#[test]
 fn after_an_assignment_fields_are_those_of_the_new_record() {
     let model = compilation(
         "archetype A(ref next, ref out) variables m = [kind |-> \"a\", x |-> 1]; { \

@@ -220,9 +220,12 @@ fn module(
         .enumerate()
         .map(|(n, m)| cx.marker(MappingMacroId(n as u32), m))
         .collect();
+
+    // An operator is generated once, so its error may have been discarded with the code that first called it.
     let output = cx.output.borrow();
-    for problem in output.report.problems.iter().cloned() {
-        out.push(problem);
+    let report = &output.report;
+    for problem in report.problems.iter().chain(&report.reused_failure) {
+        out.push(problem.clone());
     }
     if out.has_errors() {
         return None;
