@@ -14,6 +14,7 @@ use super::code::Code;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::edition::Edition;
 use crate::base::source::Span;
+use crate::base::symbol::Symbol;
 use crate::ir::resolved::{ConstantId, Expr, Initial, Model};
 use crate::ir::types::Type;
 use crate::middle::infer::{TypedModel, Types};
@@ -28,6 +29,18 @@ pub(super) fn dynamic_expr(types: &Types, e: &Expr, code: &Code) -> Option<(Span
 
     let has_value = |e: &Expr| types.of(e.id).has_value(&types.records);
     Some((e.span, has_value(e) || operands.into_iter().any(has_value)))
+}
+
+fn warning(span: Span, subject: &str) -> Diagnostic {
+    let message = format!("{subject} uses the dynamic type `Value` in Rust");
+    Diagnostic::warning("untyped", span, message)
+}
+
+/// Returns the declarations of the variables whose types contain `Value`.
+fn dynamic_variables(model: &Model, types: &Types) -> Vec<(Span, Symbol)> {
+    let all = model.variables.iter().zip(&types.variables);
+    let dynamic = all.filter(|(_, t)| t.has_value(&types.records));
+    dynamic.map(|(v, _)| (v.span, v.name)).collect()
 }
 
 fn warn_dynamic_declarations(model: &Model, types: &Types, out: &mut Diagnostics) {
@@ -48,16 +61,11 @@ fn warn_dynamic_declarations(model: &Model, types: &Types, out: &mut Diagnostics
 
     // A dynamic constant spreads to the variables, which are then not the cause.
     if found.is_empty() {
-        let variables = model
-            .variables
-            .iter()
-            .zip(&types.variables)
-            .filter(|(_, t)| is_dynamic(t));
-        found.extend(variables.map(|(variable, _)| (variable.span, variable.name)));
+        found.extend(dynamic_variables(model, types));
     }
 
     for (span, name) in found {
-        out.push(Diagnostic::warning("untyped", span, format!("`{name}` uses the dynamic type `Value` in Rust"))
+        out.push(warning(span, &format!("`{name}`"))
 .because("its uses determine no type, or one that contains itself")
 .help("annotate the type above the declaration, e.g. `\\* @type: Set(Int);`,\nor use one variable for each kind of value"));
     }
@@ -82,7 +90,7 @@ pub(super) fn warn(
             .iter()
             .any(|(inner, _)| inner != span && span.to(*inner) == *span);
         if !is_inherited && !has_inner {
-            out.push(Diagnostic::warning("untyped", *span, "this expression uses the dynamic type `Value` in Rust")
+            out.push(warning(*span, "this expression")
 .because("its operands are converted each time that it is evaluated")
 .help("let each operand hold one kind of value; `mpcal-build types` lists their types"));
         }
@@ -117,22 +125,7 @@ pub(crate) fn find_dynamic_value(
                 && model.constant_tag(ConstantId(*n as u32)).is_none()
         });
     let constants = constants.map(|(_, (constant, _))| (constant.span, constant.name));
-    let variables = model
-        .variables
-        .iter()
-        .zip(&types.variables)
-        .filter(|(_, t)| is_dynamic(t));
-    let warning = |span, subject: &str| {
-        Diagnostic::warning(
-            "untyped",
-            span,
-            format!("{subject} uses the dynamic type `Value` in Rust"),
-        )
-    };
-    if let Some((span, name)) = constants
-        .chain(variables.map(|(variable, _)| (variable.span, variable.name)))
-        .next()
-    {
+    if let Some((span, name)) = constants.chain(dynamic_variables(model, types)).next() {
         return Some(
             warning(span, &format!("`{name}`"))
                 .because("its uses do not determine a type")

@@ -273,41 +273,30 @@ impl Emitter<'_> {
         let initial = self.stored_as(parameter, &t, e, &scope);
         let doc = self.own_variable_doc(process, parameter);
         let self_rust = self.rust_type(&self_type);
-        Some(match &process.selves {
+        let shared = quote!(rt::Shared<#value>);
+        let (field_type, value, initial) = match &process.selves {
             Initial::Element(e) => {
                 let set = self.by_ref(e, &Type::Set(Box::new(self_type)), &constants);
                 let initial = initial.closure(&rust!(#id: #self_rust), &value);
-                let initial = rust!(rt::OwnVariable::new(#set, #initial));
-                let field_type = quote!(rt::OwnVariable<#self_rust, #value>);
-                VariableField {
-                    name,
-                    doc,
-                    field_type,
-                    value: quote!(rt::Function<#self_rust, #value>),
-                    initial: initial.tried(),
-                    is_per_instance: true,
-                }
+                (
+                    quote!(rt::OwnVariable<#self_rust, #value>),
+                    quote!(rt::Function<#self_rust, #value>),
+                    rust!(rt::OwnVariable::new(#set, #initial)).tried(),
+                )
             }
             Initial::Value(e) => {
                 let self_id = self.owned(e, &self_type, &constants);
-                let initial = rust!({ let #id = #self_id; #initial });
-                VariableField {
-                    name,
-                    doc,
-                    field_type: quote!(rt::Shared<#value>),
-                    value,
-                    initial,
-                    is_per_instance: false,
-                }
+                (shared, value, rust!({ let #id = #self_id; #initial }))
             }
-            Initial::None => VariableField {
-                name,
-                doc,
-                field_type: quote!(rt::Shared<#value>),
-                value,
-                initial,
-                is_per_instance: false,
-            },
+            Initial::None => (shared, value, initial),
+        };
+        Some(VariableField {
+            name,
+            doc,
+            field_type,
+            value,
+            initial,
+            is_per_instance: matches!(process.selves, Initial::Element(_)),
         })
     }
 

@@ -396,7 +396,7 @@ impl Emitter<'_> {
                 Code::owned(self.quantifier(*q, bindings, p, s), Type::Bool)
             }
             ExprKind::If(c, a, b) => {
-                if let Some(tokens) = self.variant_values(e, &ty, s) {
+                if let Some(tokens) = self.variant_values((c, a, b), &ty, s) {
                     return Code::owned(tokens, ty);
                 }
                 if let Some(lookup) = self.entry_or(c, a, || self.owned(b, &ty, s), &ty, s) {

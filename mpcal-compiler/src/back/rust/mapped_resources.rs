@@ -229,40 +229,26 @@ impl Emitter<'_> {
             } else {
                 rust!(index.#at).borrowed()
             };
-            (get, get_mut, t) = match t {
+            let from = self.rust_type(index_type);
+            let (key, entry) = match t {
+                Type::Function(k, v) if *k == *index_type => (index, *v),
                 Type::Function(k, v) => {
-                    let key = if *k == *index_type {
-                        index
-                    } else {
-                        let from = self.rust_type(index_type);
-                        let to = self.rust_type(&k);
-                        rust!(&rt::convert::<#from, #to>(#index)?)
-                    };
-                    (
-                        rust!(#get.at(#key)).tried(),
-                        rust!(#get_mut.at_mut(#key)).tried(),
-                        *v,
-                    )
+                    let to = self.rust_type(&k);
+                    (rust!(&rt::convert::<#from, #to>(#index)?), *v)
                 }
-                Type::Seq(v) => {
-                    let key = if *index_type == Type::Int {
-                        index.dereferenced()
-                    } else {
-                        let from = self.rust_type(index_type);
-                        rust!(rt::convert::<#from, i64>(#index)).tried()
-                    };
-                    (
-                        rust!(#get.at(#key)).tried(),
-                        rust!(#get_mut.at_mut(#key)).tried(),
-                        *v,
-                    )
+                Type::Seq(v) if *index_type == Type::Int => (index.dereferenced(), *v),
+                Type::Seq(v) => (rust!(rt::convert::<#from, i64>(#index)).tried(), *v),
+                _ => {
+                    let key = rust!(&rt::Data::to_value(#index));
+                    get = rust!(rt::value_at(#get, #key)).tried();
+                    get_mut = rust!(rt::value_index_mut(#get_mut, #key)).tried();
+                    t = Type::Value;
+                    continue;
                 }
-                _ => (
-                    rust!(rt::value_at(#get, &rt::Data::to_value(#index))).tried(),
-                    rust!(rt::value_index_mut(#get_mut, &rt::Data::to_value(#index))).tried(),
-                    Type::Value,
-                ),
             };
+            get = rust!(#get.at(#key)).tried();
+            get_mut = rust!(#get_mut.at_mut(#key)).tried();
+            t = entry;
         }
         (get, get_mut)
     }

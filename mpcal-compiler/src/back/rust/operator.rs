@@ -205,30 +205,19 @@ impl Emitter<'_> {
             .copied()
             .unwrap_or(can_fail);
 
-        let name = self.operator_name(&definition.name);
-        let tokens = if fails {
-            let result = if definition.recursive {
-                body
-            } else {
-                body.into_result()
-            }
-            .in_braces();
-            quote! {
-                #doc
-                pub fn #name(&self #(, #parameters)*) -> rt::Eval<#rust> { #result }
-            }
-        } else {
-            let body = if can_fail {
+        let (result, body) = match (fails, can_fail) {
+            (true, _) if definition.recursive => (quote!(rt::Eval<#rust>), body.in_braces()),
+            (true, _) => (quote!(rt::Eval<#rust>), body.into_result().in_braces()),
+            // The plan may have a failure that the written operator, and thus the signature, rules out.
+            (false, true) => {
                 let plan = body.into_result();
-                rust!(rt::infallible(|| #plan))
-            } else {
-                body.in_braces()
-            };
-            quote! {
-                #doc
-                pub fn #name(&self #(, #parameters)*) -> #rust { #body }
+                (rust, rust!(rt::infallible(|| #plan)))
             }
+            (false, false) => (rust, body.in_braces()),
         };
+
+        let name = self.operator_name(&definition.name);
+        let tokens = quote!(#doc pub fn #name(&self #(, #parameters)*) -> #result { #body });
         EmittedOperator::Method(tokens, fails)
     }
 
@@ -300,22 +289,34 @@ impl Emitter<'_> {
 
         let mut scope = s.clone();
         scope.is_in_let_operator = true;
+        Some(self.let_closure(name, definition, ValueCategory::Deferred, scope))
+    }
+
+    /// Generates the statement that binds `name` to a closure for a `LET` operator, whose parameters have this `form`.
+    fn let_closure(
+        &self,
+        name: &Ident,
+        definition: &LetDefinition,
+        form: ValueCategory,
+        mut scope: Scope,
+    ) -> Rust {
         let mut parameters = Vec::new();
         for parameter in &definition.parameters {
             let name = self.name(&self.model.bound(*parameter).name);
             let ty = self.types.bounds[parameter.index()].clone();
             let rust = self.rust_type(&ty);
-            parameters.push(rust!(#name: rt::Eval<#rust>));
-            scope.bind(*parameter, &name, ValueCategory::Deferred, ty);
+            parameters.push(match form == ValueCategory::Deferred {
+                true => rust!(#name: rt::Eval<#rust>),
+                false => rust!(#name: &#rust),
+            });
+            scope.bind(*parameter, &name, form, ty);
         }
 
         let ty = self.type_of(&definition.body);
         let rust = self.rust_type(&ty);
-        let body = self
-            .owned(&definition.body, &ty, &scope)
-            .into_result()
-            .in_braces();
-        Some(rust!(let #name = |#(#parameters),*| -> rt::Eval<#rust> { #body };))
+        let body = self.owned(&definition.body, &ty, &scope);
+        let body = body.into_result().in_braces();
+        rust!(let #name = |#(#parameters),*| -> rt::Eval<#rust> { #body };)
     }
 
     /// Generates `LET definitions IN body` as a block. Definitions with parameters become closures.
@@ -344,17 +345,7 @@ impl Emitter<'_> {
                     self.allow_moves(d.bound, &definitions[n + 1..], body, &mut inner);
                 }
             } else {
-                let mut scope = inner.clone();
-                let mut parameters = Vec::new();
-                for p in &d.parameters {
-                    let name = self.name(&self.model.bound(*p).name);
-                    let t = self.types.bounds[p.index()].clone();
-                    let rust = self.rust_type(&t);
-                    parameters.push(rust!(#name: &#rust));
-                    scope.bind(*p, &name, ValueCategory::Ref, t);
-                }
-                let value = self.owned(&d.body, &t, &scope).into_result().in_braces();
-                lets.push(rust!(let #name = |#(#parameters),*| -> rt::Eval<#rust> { #value };));
+                lets.push(self.let_closure(&name, d, ValueCategory::Ref, inner.clone()));
                 inner.bind(d.bound, &name, ValueCategory::Owned, t);
 
                 let operator = LetOperator {

@@ -17,7 +17,6 @@ use super::name_allocator::{LabelNames, NameSet};
 use super::names::{ident, pascal};
 use super::steps::jump_label;
 use super::Emitter;
-use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, End, Jump};
 use crate::ir::resolved::{Argument, ProcedureId, VariableId, VariableKind};
@@ -145,34 +144,25 @@ impl Emitter<'_> {
         refs: &HashMap<VariableId, RefTarget>,
     ) -> Vec<RefTarget> {
         let parameters = &self.model.procedures[procedure.index()].parameters;
-        parameters
-            .iter()
-            .zip(arguments)
-            .map(|(parameter, argument)| match argument {
-                Argument::Value(_) => RefTarget::Own(*parameter),
-                Argument::Ref(passed, _, span)
-                    if refs.get(passed).is_none() && self.is_frame_variable(*passed) =>
-                {
-                    self.unsupported_ref(*span);
+        let target = |(parameter, argument): (&VariableId, &Argument)| {
+            let Argument::Ref(passed, _, span) = argument else {
+                return RefTarget::Own(*parameter);
+            };
+            let is_outer = !self.is_frame_variable(*passed);
+            match (refs.get(passed), self.model.variable(*passed).kind) {
+                (Some(target @ (RefTarget::Resource(_) | RefTarget::Local(_))), _) => *target,
+                (None, VariableKind::Ref(_)) if is_outer => RefTarget::Resource(*passed),
+                (None, VariableKind::Local | VariableKind::Value) if is_outer => {
+                    RefTarget::Local(*passed)
+                }
+                (Some(RefTarget::Own(_)) | None, _) => {
+                    let why = "a procedure cannot pass one of its own variables as a `ref`";
+                    self.unsupported(*span, "this `ref`", why);
                     RefTarget::Own(*parameter)
                 }
-                Argument::Ref(passed, _, span) => {
-                    match (refs.get(passed), self.model.variable(*passed).kind) {
-                        (Some(target @ (RefTarget::Resource(_) | RefTarget::Local(_))), _) => {
-                            *target
-                        }
-                        (None, VariableKind::Ref(_)) => RefTarget::Resource(*passed),
-                        (None, VariableKind::Local | VariableKind::Value) => {
-                            RefTarget::Local(*passed)
-                        }
-                        (Some(RefTarget::Own(_)), _) | (None, VariableKind::Global) => {
-                            self.unsupported_ref(*span);
-                            RefTarget::Own(*parameter)
-                        }
-                    }
-                }
-            })
-            .collect()
+            }
+        };
+        parameters.iter().zip(arguments).map(target).collect()
     }
 
     fn is_frame_variable(&self, variable: VariableId) -> bool {
@@ -180,14 +170,6 @@ impl Emitter<'_> {
             .procedures
             .iter()
             .any(|p| p.parameters.contains(&variable) || p.locals.contains(&variable))
-    }
-
-    fn unsupported_ref(&self, span: Span) {
-        self.unsupported(
-            span,
-            "this `ref`",
-            "a procedure cannot pass one of its own variables as a `ref`",
-        );
     }
 
     /// Returns the variables in the stack frame of a procedure instance. These are its value parameters, its local

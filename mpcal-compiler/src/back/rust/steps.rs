@@ -283,18 +283,17 @@ impl Emitter<'_> {
         scope: &Scope,
     ) -> TokenStream {
         let ty = self.types.variables[variable.index()].clone();
-        if path.is_empty() {
-            if let Some(change) = self.in_place(variable, value, scope) {
-                return change;
-            }
-            let name = self.name(&self.model.variable(variable).name);
-            let state = scope.frame.get(&variable).unwrap_or(&scope.state);
-            let value = self.stored(variable, value, scope);
-            return quote!(#state.#name = #value;);
-        }
         let name = self.name(&self.model.variable(variable).name);
         let state = scope.frame.get(&variable).unwrap_or(&scope.state);
         let base = rust!(#state.#name);
+        if path.is_empty() {
+            if let Some(change) = self.in_place(variable, base.clone(), value, scope) {
+                return change;
+            }
+            let value = self.stored(variable, value, scope);
+            return quote!(#base = #value;);
+        }
+
         let start = if self.is_slot(variable) {
             Lvalue::behind(rust!(#base.get_mut()).tried(), &ty)
         } else {
@@ -448,8 +447,14 @@ impl Emitter<'_> {
     }
 
     /// Generates `x := Append(x, e)`, `x := x \cup {e}` or a single-clause `x := [x EXCEPT …]` as an in-place update.
-    /// Returns `None` for any other assignment.
-    fn in_place(&self, variable: VariableId, value: &Expr, scope: &Scope) -> Option<TokenStream> {
+    /// `place` holds the variable. Returns `None` for any other assignment.
+    fn in_place(
+        &self,
+        variable: VariableId,
+        place: Rust,
+        value: &Expr,
+        scope: &Scope,
+    ) -> Option<TokenStream> {
         let ty = &self.types.variables[variable.index()];
         if self.is_slot(variable)
             || scope.names.contains_key(&variable)
@@ -458,9 +463,6 @@ impl Emitter<'_> {
             return None;
         }
         let is_target = |e: &Expr| matches!(e.kind, ExprKind::Variable(v) if v == variable);
-        let state = scope.frame.get(&variable).unwrap_or(&scope.state);
-        let name = self.name(&self.model.variable(variable).name);
-        let place = rust!(#state.#name);
         match (&value.kind, ty) {
             (ExprKind::Builtin(op, args), Type::Seq(t))
                 if op.id == Op::Append && is_target(&args[0]) =>

@@ -63,6 +63,9 @@ impl Scrutinee {
 /// `Message::Vote { term, .. } => …`.
 pub(super) type VariantBindings = BTreeMap<Symbol, Code>;
 
+/// The condition and the two branches of an `if`.
+type Conditional<'e, B> = (&'e Expr, &'e B, &'e B);
+
 /// A condition that starts with a test of a record's tag, such as `m.kind = "vote" /\ …`.
 struct TagTest<'e> {
     record: &'e Expr,
@@ -94,21 +97,10 @@ impl Emitter<'_> {
     /// Generates a `match` on a record's enum for a block that ends in `if (c) a else b`. Returns `None` unless `c`
     /// tests the record's tag field, as `m.kind = "vote"` does, in a way that a `match` can express.
     pub(super) fn variant_blocks(&self, c: &Expr, a: &Block, b: &Block, s: &Scope) -> Option<Rust> {
-        let mut arms = vec![TagBranch {
-            test: self.variant_test(c, s)?,
-            body: a,
-        }];
-        let mut other = b;
-        while let (true, End::If(c, a, b)) = (other.steps.is_empty(), &other.end) {
-            let Some(test) = self
-                .variant_test(c, s)
-                .filter(|t| same_scrutinee(t, &arms[0].test))
-            else {
-                break;
-            };
-            arms.push(TagBranch { test, body: &**a });
-            other = b;
-        }
+        let (arms, other) = self.tag_chain((c, a, b), s, |block| match &block.end {
+            End::If(c, a, b) if block.steps.is_empty() => Some((c, &**a, &**b)),
+            End::If(..) | End::Goto(_) | End::Return | End::Call(..) | End::Either(_) => None,
+        });
         let emit =
             |block: &Block, branch, s: &Scope| Rust::body(self.branch_block(block, branch, s));
         self.variant_match(&arms, other, &emit, s)
@@ -127,44 +119,56 @@ impl Emitter<'_> {
         s: &Scope,
     ) -> Option<Rust> {
         let emit = |steps: &[Step], branch, s: &Scope| Rust::body(emit(steps, branch, s));
-        let mut arms = vec![TagBranch {
-            test: self.variant_test(c, s)?,
-            body: a,
-        }];
-        let mut other = b;
-        while let [Step::If(c, a, b)] = other {
-            let Some(test) = self
-                .variant_test(c, s)
-                .filter(|t| same_scrutinee(t, &arms[0].test))
-            else {
-                break;
-            };
-            arms.push(TagBranch { test, body: &a[..] });
-            other = b;
-        }
+        let (arms, other) = self.tag_chain((c, a, b), s, |steps| match steps {
+            [Step::If(c, a, b)] => Some((c, &a[..], &b[..])),
+            _ => None,
+        });
         self.variant_match(&arms, other, &emit, s)
     }
 
     /// Generates a Rust `match` for a conditional that tests which variant of a record enum it is given, such as
     /// `IF m.kind = "vote" THEN … ELSE …`. Returns `None` if the condition cannot be expressed as a pattern.
-    pub(super) fn variant_values(&self, e: &Expr, ty: &Type, s: &Scope) -> Option<Rust> {
-        let mut arms = Vec::new();
-        let mut other = e;
-        while let ExprKind::If(c, a, b) = &other.kind {
-            let Some(test) = self.variant_test(c, s) else {
+    pub(super) fn variant_values(
+        &self,
+        first: Conditional<'_, Expr>,
+        ty: &Type,
+        s: &Scope,
+    ) -> Option<Rust> {
+        let (arms, other) = self.tag_chain(first, s, |e| {
+            let ExprKind::If(c, a, b) = &e.kind else {
+                return None;
+            };
+            Some((&**c, &**a, &**b))
+        });
+        let emit = |e: &Expr, _, s: &Scope| self.owned(e, ty, s);
+        self.variant_match(&arms, other, &emit, s)
+    }
+
+    /// Returns the leading branches of an `else if` chain that test the tag of one record, and the rest of the chain.
+    /// `as_if` recognizes a branch that consists of a conditional.
+    fn tag_chain<'e, B: ?Sized>(
+        &self,
+        first: Conditional<'e, B>,
+        s: &Scope,
+        as_if: impl Fn(&'e B) -> Option<Conditional<'e, B>>,
+    ) -> (Vec<TagBranch<'e, B>>, &'e B) {
+        let mut arms: Vec<TagBranch<'e, B>> = Vec::new();
+        let mut rest = first.2;
+        for (condition, body, other) in std::iter::successors(Some(first), |last| as_if(last.2)) {
+            let Some(test) = self.variant_test(condition, s) else {
                 break;
             };
+            let subject = Scrutinee::of(test.record);
             if arms
                 .first()
-                .is_some_and(|first: &TagBranch<'_, Expr>| !same_scrutinee(&test, &first.test))
+                .is_some_and(|arm| Scrutinee::of(arm.test.record) != subject)
             {
                 break;
             }
-            arms.push(TagBranch { test, body: &**a });
-            other = b;
+            arms.push(TagBranch { test, body });
+            rest = other;
         }
-        let emit = |e: &Expr, _, s: &Scope| self.owned(e, ty, s);
-        self.variant_match(&arms, other, &emit, s)
+        (arms, rest)
     }
 
     /// Generates `record.field` as a read of a Rust local, if an enclosing `match` arm has destructured `record`.
@@ -497,10 +501,4 @@ impl Emitter<'_> {
             .find(is_usable)
             .map(|name| ident(&name))
     }
-}
-
-/// Returns `true` if two conditions test the variant of the same record, as `m.kind = "a"` and `m.kind = "b"` do. One
-/// `match` can then replace both.
-fn same_scrutinee(a: &TagTest<'_>, b: &TagTest<'_>) -> bool {
-    Scrutinee::of(a.record) == Scrutinee::of(b.record)
 }

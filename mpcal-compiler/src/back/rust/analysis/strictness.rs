@@ -174,18 +174,11 @@ impl Strictness {
     /// of the block consists of the steps `rest` and the final jump, call or branch `end`.
     pub(crate) fn is_always_used(&self, bound: BoundId, rest: &[Step], end: Option<&End>) -> bool {
         for (n, step) in rest.iter().enumerate() {
-            let mut found = false;
-            match step {
-                Step::If(c, ..) => found = self.always_uses(c, bound),
-                Step::Let {
-                    bound: name, value, ..
-                } => {
-                    found = self.always_uses(value, bound)
-                        && self.is_always_used(*name, &rest[n + 1..], end);
-                }
-                other => other.each_expr(&mut |e| found |= self.always_uses(e, bound)),
-            }
-            if found {
+            // A `Let` is lazy, so it evaluates its value only if its own name is used.
+            let is_forced = |name| self.is_always_used(name, &rest[n + 1..], end);
+            if self.step_uses(step, bound)
+                && !matches!(step, Step::Let { bound, .. } if !is_forced(*bound))
+            {
                 return true;
             }
         }
@@ -207,13 +200,7 @@ impl Strictness {
         end: Option<&End>,
     ) -> bool {
         for step in rest {
-            let mut found = false;
-            match step {
-                Step::If(c, ..) => found = self.always_uses(c, bound),
-                Step::Let { .. } => continue,
-                other => other.each_expr(&mut |e| found |= self.always_uses(e, bound)),
-            }
-            if found {
+            if !matches!(step, Step::Let { .. }) && self.step_uses(step, bound) {
                 return true;
             }
             if self.may_stop(step) {
@@ -221,6 +208,13 @@ impl Strictness {
             }
         }
         matches!(end, Some(End::If(c, ..)) if self.always_uses(c, bound))
+    }
+
+    /// Returns `true` if an expression of `step`, outside its branches, always evaluates `bound`.
+    fn step_uses(&self, step: &Step, bound: BoundId) -> bool {
+        let mut found = false;
+        step.each_expr(&mut |e| found |= self.always_uses(e, bound));
+        found
     }
 
     /// Returns `true` if execution may stop or fork at `step`, so that the steps after it are not certain to run. That
