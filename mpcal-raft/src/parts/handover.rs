@@ -32,13 +32,18 @@ pub async fn run(
     // A transfer to a voter that has just stopped, or lags, blocks every other until the next quorum check. The leader
     // ignores the order during a transfer, so repeating it does no harm.
     let attempts = async {
+        let mut candidates = roll_call.majority(&voters()).await;
         loop {
-            let mut candidates = roll_call.majority(&voters()).await;
             candidates.remove(&id);
             if let Some(successor) = roll_call.answers.most_advanced(&candidates, commit) {
                 move_leader(successor);
             }
+
+            // The fastest majority may lag, so every answer since this attempt counts for the next.
+            let since = host::now();
             host::sleep(RETRY_INTERVAL).await;
+            roll_call.majority(&voters()).await;
+            candidates = roll_call.present(&voters(), since);
         }
     };
 
@@ -90,5 +95,21 @@ mod tests {
         assert!(host::timeout(TICK, &mut handover).await.is_err());
         leader.store(3);
         assert!(handover.await);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_voter_takes_over_if_the_fast_one_lags() {
+        let roll_call = roll_call();
+        let leader = Shared::new(1);
+        let voters = || [1, 2, 3].into();
+        let move_leader = |successor| leader.store(successor);
+        let mut handover = pin!(run(&roll_call, &leader, 5, voters, move_leader));
+
+        // Voter 3 never answers in the last round of a roll call.
+        for (member, matched) in [(2, 4), (2, 4), (3, 5), (2, 4)] {
+            assert!(host::timeout(TICK, &mut handover).await.is_err());
+            roll_call.answers.observe_response(member, 1, Some(matched));
+        }
+        assert_eq!(host::timeout(TICK, handover).await.ok(), Some(true));
     }
 }
