@@ -82,10 +82,52 @@ fn a_tested_or_harmless_lookup_is_not_reported() {
         "print Get([n \\in {id} |-> 0], id) + Get(Quotas, 1)",
         "log := Append(log, 0); print log[id]",
         r"seen := seen \cup {id}; print \A other \in seen : other <= 4 => Table[other] = 0",
+        r"seen := seen \cup {id}; if (seen \subseteq 1..4) { print Total(seen); }",
+        "print LET Holds(Test(_), key) == Test(key) IN IF Holds(IsKnown, id) THEN Quotas[id] ELSE 0",
     ];
     for statement in statements {
         check(statement, "skip", false);
     }
+}
+
+#[test]
+fn only_a_direct_lookup_makes_a_node_refuse_requests() {
+    for (statement, is_filtered) in [
+        ("print log[id]", true),
+        ("print log[id]; call Charge(id)", true),
+        ("print log[Wrap(id).from]", false),
+        ("if (Table[id] = 0) { print log[id]; }", false),
+    ] {
+        let edits = [
+            ("ASSUME TRUE", DEFINITIONS),
+            ("log = <<0>>", r"log = [n \in 1..2 |-> 0]"),
+            ("SOURCE", "requests"),
+            ("USE", statement),
+            ("LATER", "await payer > 0"),
+        ];
+        let (status, output) = project(MODEL, &edits).run("rust M.tla");
+        assert_eq!(
+            (status, output.contains(".accepting(")),
+            (Some(0), is_filtered),
+            "{statement}"
+        );
+    }
+}
+
+#[test]
+fn a_function_that_has_the_members_own_id_is_not_reported() {
+    let edits = [
+        OPEN,
+        ("SOURCE", "(self :> 0)[self]"),
+        ("USE", "skip"),
+        ("LATER", "skip"),
+    ];
+    let (status, output) = project(MODEL, &edits).run("check M.tla");
+    assert_eq!(
+        (status, output.contains("unchecked-member")),
+        (Some(0), false),
+        "{output}"
+    );
 }
 
 #[test]

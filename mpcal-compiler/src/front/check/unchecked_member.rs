@@ -7,7 +7,7 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators::Op;
 use crate::base::source::Sources;
 use crate::ir::normal::Normal;
-use crate::ir::requests::indices::{is_infinite, unchecked_lookups, Domain, Lookup, Origin};
+use crate::ir::requests::indices::{is_infinite, unchecked_lookups, Domain, Lookup, Origin, Reach};
 use crate::ir::resolved::{ConstantId, Expr, ExprKind, Model};
 use crate::syntax::ast::Quantifier;
 
@@ -19,15 +19,18 @@ pub(crate) fn warn_unchecked_members(
 ) {
     for &set in &model.open_sets {
         let is_unchecked = |&Lookup { domain, .. }: &Lookup<'_>| {
-            // The check `open-set` reports a domain that depends on an open set.
+            // The check `open-set` reports a domain that depends on an open set. One that has `self` is not fixed.
             mentions(model, vec![domain.expr()]).is_empty()
+                && !domain
+                    .expr()
+                    .any(&mut |e| matches!(e.kind, ExprKind::SelfId))
                 && !model
                     .assumes
                     .iter()
                     .any(|assumption| confines(model, assumption, set, domain))
         };
         let Some(Lookup { index, domain, .. }) =
-            unchecked_lookups(model, normal, Origin::Members(set))
+            unchecked_lookups(model, normal, Origin::Members(set), Reach::Full)
                 .into_iter()
                 .find(is_unchecked)
         else {

@@ -7,7 +7,7 @@ mod flow;
 
 use std::collections::BTreeSet;
 
-use self::flow::{Binder, Flow, Scope, Taint};
+use self::flow::{Binder, Flow, Scope, Taint, Use};
 use super::{ProcessCode, RequestSets};
 use crate::base::operators::Op;
 use crate::base::source::Sources;
@@ -36,6 +36,15 @@ pub(crate) enum Origin {
     /// The ids of an open set. Processes compare ids all the time, so only a range test validates one, and only for its
     /// own process.
     Members(ConstantId),
+}
+
+/// The extent to which a value is followed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Reach {
+    /// Through variables, records, queues and links, to a read of a variable that starts as `[x \in S |-> …]`. This decides
+    /// which requests a generated node refuses, so its results must never change.
+    Direct,
+    Full,
 }
 
 /// The domain of a function that never gains a key.
@@ -71,24 +80,25 @@ pub(crate) struct Lookup<'m> {
     pub(crate) domain: Domain<'m>,
     /// The fields that lead from the outside value to the index, outermost first.
     part: Vec<Symbol>,
-    /// `true` for a read of a variable in the statements of a process.
-    is_direct: bool,
 }
 
-impl Lookup<'_> {
-    /// Returns `true` if the index is the whole request and the domain is `choices`, so that any other request fails.
-    ///
-    /// A generated node then refuses those requests. Only a direct lookup counts, so that a more precise analysis does
-    /// not make a released program refuse requests that it has served.
-    pub(crate) fn needs_choices(&self, sources: &Sources, choices: &Expr) -> bool {
-        let Domain::Set(domain) = self.domain else {
-            return false;
-        };
-        let is_same_set = sources.slice(domain.span) == sources.slice(choices.span);
+/// Returns `true` if the first direct lookup has the whole request as its index and `Choices` as its domain, so that any
+/// other request fails.
+pub(crate) fn needs_choices(
+    sources: &Sources,
+    model: &Model,
+    normal: &Normal,
+    mapping: MappingMacroId,
+    sets: &RequestSets<'_>,
+) -> bool {
+    let lookups = unchecked_lookups(model, normal, Origin::Requests(mapping), Reach::Direct);
+    lookups.first().is_some_and(|lookup| {
+        let domain = lookup.domain.expr();
+        let is_same_set = sources.slice(domain.span) == sources.slice(sets.choices.span);
         let is_constant =
             !domain.any(&mut |e| matches!(e.kind, ExprKind::SelfId | ExprKind::Variable(_)));
-        self.is_direct && self.part.is_empty() && is_same_set && is_constant
-    }
+        sets.test.is_none() && lookup.part.is_empty() && is_same_set && is_constant
+    })
 }
 
 /// Returns the first unvalidated use of the requests of `mapping`, or `None` if it declares its accepted requests.
@@ -98,15 +108,15 @@ pub(crate) fn find<'m>(
     mapping: MappingMacroId,
 ) -> Option<Lookup<'m>> {
     let sets = RequestSets::of(model, normal, mapping).filter(|sets| sets.test.is_none())?;
+    let search = |reach| unchecked_lookups(model, normal, Origin::Requests(mapping), reach);
 
     // The keys of a constant get the type of the index, which may have no values but the checked ones.
-    let mut lookups = unchecked_lookups(model, normal, Origin::Requests(mapping));
-    lookups.retain(|lookup| {
+    let mut lookups = [Reach::Direct, Reach::Full].into_iter().flat_map(search);
+    lookups.find(|lookup| {
         let is_constant =
             matches!(lookup.domain, Domain::Of(e) if !matches!(e.kind, ExprKind::Tuple(_)));
         !(is_constant && is_enumeration(model, sets.choices, &lookup.part))
-    });
-    lookups.into_iter().min_by_key(|lookup| !lookup.is_direct)
+    })
 }
 
 /// Returns each unvalidated use of a value from `origin`.
@@ -114,8 +124,9 @@ pub(crate) fn unchecked_lookups<'m>(
     model: &'m Model,
     normal: &'m Normal,
     origin: Origin,
+    reach: Reach,
 ) -> Vec<Lookup<'m>> {
-    let mut flow = Flow::new(model, origin);
+    let mut flow = Flow::new(model, origin, reach);
     let mut processes = Vec::new();
     for storage in ProcessStorage::of_instances(model, normal) {
         let code = ProcessCode::new(model, normal, storage.process);
@@ -132,11 +143,14 @@ pub(crate) fn unchecked_lookups<'m>(
     let mut found = Vec::new();
     let scope = Scope::default();
     for uses in processes {
-        for (e, is_condition) in uses.expressions {
-            search.visit(e, &scope, is_condition);
-        }
-        for (variable, index, is_read) in uses.entries {
-            search.lookup(flow.variable_domain(variable), index, &scope, is_read);
+        for place in uses {
+            match place {
+                Use::Value(e) => search.visit(e, &scope, false),
+                Use::Condition(e) => search.visit(e, &scope, true),
+                Use::Entry(variable, index) => {
+                    search.lookup(flow.variable_domain(variable), index, &scope)
+                }
+            }
         }
 
         if matches!(origin, Origin::Members(_)) {
@@ -173,13 +187,7 @@ impl<'m> Search<'_, 'm> {
         lookups
     }
 
-    fn lookup(
-        &mut self,
-        domain: Option<Domain<'m>>,
-        index: &'m Expr,
-        scope: &Scope<'m>,
-        is_direct: bool,
-    ) {
+    fn lookup(&mut self, domain: Option<Domain<'m>>, index: &'m Expr, scope: &Scope<'m>) {
         let Some(domain) = domain else { return };
         let copies = self
             .flow
@@ -190,7 +198,6 @@ impl<'m> Search<'_, 'm> {
             index,
             domain,
             part,
-            is_direct,
         }));
     }
 
@@ -209,9 +216,15 @@ impl<'m> Search<'_, 'm> {
                         .map(|taint| taint.part),
                 );
             }
-            (Origin::Members(_), ExprKind::Builtin(operator, operands))
-                if RANGE_TESTS.contains(&operator.id) =>
-            {
+            (_, ExprKind::Builtin(operator, operands)) if operator.id == Op::SubsetEq => {
+                let elements = self.flow.select(&operands[0], None, scope);
+                self.validated
+                    .extend(elements.into_iter().map(|taint| taint.part));
+            }
+            (
+                Origin::Members(_),
+                ExprKind::Builtin(_, operands) | ExprKind::CallBound(_, operands),
+            ) if self.may_test(e, scope) => {
                 let mut copies = operands
                     .iter()
                     .flat_map(|operand| self.flow.taints(operand, scope));
@@ -222,12 +235,18 @@ impl<'m> Search<'_, 'm> {
         }
     }
 
+    /// Returns `true` for a range test, and for a call of an operator whose body is unknown.
+    fn may_test(&self, e: &'m Expr, scope: &Scope<'m>) -> bool {
+        if let ExprKind::Builtin(operator, _) = &e.kind {
+            return RANGE_TESTS.contains(&operator.id);
+        }
+        matches!(e.kind, ExprKind::CallBound(..)) && self.flow.callee(e, scope).is_none()
+    }
+
     /// Collects the lookups and the tests in `e`.
     fn visit(&mut self, e: &'m Expr, scope: &Scope<'m>, is_in_condition: bool) {
         // Inside an operator or a binder, the result of a test may reach its condition through a name.
-        let is_test =
-            matches!(&e.kind, ExprKind::Builtin(operator, _) if RANGE_TESTS.contains(&operator.id));
-        let is_condition = is_in_condition || (is_test && !scope.names.is_empty());
+        let is_condition = is_in_condition || (!scope.names.is_empty() && self.may_test(e, scope));
         if is_condition {
             self.validate(e, scope);
         }
@@ -235,9 +254,8 @@ impl<'m> Search<'_, 'm> {
         match &e.kind {
             ExprKind::Index(function, index) => {
                 let domain = self.flow.domain(function, scope);
-                let is_direct = scope.names.is_empty() && self.flow.variable(function).is_some();
                 if !self.flow.is_own_entry(function, index) {
-                    self.lookup(domain, index, scope, is_direct);
+                    self.lookup(domain, index, scope);
                 }
 
                 // A lookup that may fail is not a test.
@@ -264,12 +282,13 @@ impl<'m> Search<'_, 'm> {
                 e.each_child(&mut |child| self.visit(child, scope, true))
             }
             ExprKind::Call(_, arguments) | ExprKind::CallBound(_, arguments) => {
-                // The operator's body decides whether a copy among the arguments is tested.
+                // The operator's body, if it is known, decides whether a copy among the arguments is tested.
+                let callee = self.flow.callee(e, scope);
                 for argument in arguments {
-                    let is_copy = !self.flow.taints(argument, scope).is_empty();
+                    let is_copy = callee.is_some() && !self.flow.taints(argument, scope).is_empty();
                     self.visit(argument, scope, is_condition && !is_copy);
                 }
-                if let Some((body, inner)) = self.flow.callee(e, scope) {
+                if let Some((body, inner)) = callee {
                     let facts = |(name, binder): (&BoundId, &Binder<'m>)| {
                         (
                             *name,

@@ -92,9 +92,7 @@ impl Emitter<'_> {
         let (model, normal) = self.written;
         let written = RequestSets::of(model, normal, slot.mapping?)?;
         let inferred = || {
-            let lookup = indices::find(model, normal, slot.mapping?)?;
-            lookup
-                .needs_choices(self.source, written.choices)
+            indices::needs_choices(self.source, model, normal, slot.mapping?, &written)
                 .then_some(written.choices)
         };
         let accepted = written.accepted().or_else(inferred)?;

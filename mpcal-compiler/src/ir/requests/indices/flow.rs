@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{is_enumeration, is_infinite, Domain, Origin};
+use super::{is_enumeration, is_infinite, Domain, Origin, Reach};
 use crate::base::operators::Op;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{End, Step};
@@ -87,18 +87,18 @@ impl<'m> Scope<'m> {
     }
 }
 
-/// The places at which the code of a process may use an outside value.
-#[derive(Default)]
-pub(super) struct Uses<'m> {
-    /// Each outermost expression, with `true` for a condition.
-    pub(super) expressions: Vec<(&'m Expr, bool)>,
-    /// Each entry that a statement accesses, with `true` for a read. A node fails at a missing key in a write too.
-    pub(super) entries: Vec<(VariableId, &'m Expr, bool)>,
+/// A place at which the code of a process may use an outside value.
+pub(super) enum Use<'m> {
+    Value(&'m Expr),
+    Condition(&'m Expr),
+    /// The entry of a variable that a statement accesses. A node fails at a missing key in a write too.
+    Entry(VariableId, &'m Expr),
 }
 
 pub(super) struct Flow<'m> {
     model: &'m Model,
     pub(super) origin: Origin,
+    is_full: bool,
     tainted: BTreeMap<Location, BTreeSet<Taint>>,
     /// The occurrences of `self` that are tainted.
     member_ids: BTreeSet<ExprId>,
@@ -110,10 +110,11 @@ pub(super) struct Flow<'m> {
 }
 
 impl<'m> Flow<'m> {
-    pub(super) fn new(model: &'m Model, origin: Origin) -> Self {
+    pub(super) fn new(model: &'m Model, origin: Origin, reach: Reach) -> Self {
         Self {
             model,
             origin,
+            is_full: reach == Reach::Full,
             tainted: BTreeMap::new(),
             member_ids: BTreeSet::new(),
             assignments: Vec::new(),
@@ -126,18 +127,24 @@ impl<'m> Flow<'m> {
         &mut self,
         storage: &ProcessStorage<'m>,
         code: &ProcessCode<'m>,
-    ) -> Uses<'m> {
+    ) -> Vec<Use<'m>> {
         let model = self.model;
-        let mut uses = Uses::default();
+        let mut uses = Vec::new();
         for step in code.steps() {
             let is_condition = matches!(step, Step::Await(_) | Step::If(..));
-            step.each_expr(&mut |e| uses.expressions.push((e, is_condition)));
+            step.each_expr(&mut |e| {
+                uses.push(if is_condition {
+                    Use::Condition(e)
+                } else {
+                    Use::Value(e)
+                })
+            });
             self.add_step(step, storage, code, &mut uses);
         }
         for end in code.ends() {
             if let End::If(condition, ..) = end {
-                uses.expressions.push((condition, true));
-            } else if let End::Call(id, arguments, _) = end {
+                uses.push(Use::Condition(condition));
+            } else if let (End::Call(id, arguments, _), true) = (end, self.is_full) {
                 self.add_arguments(
                     &model.procedures[id.index()].parameters,
                     arguments,
@@ -145,18 +152,21 @@ impl<'m> Flow<'m> {
                 );
             }
         }
+        if !self.is_full {
+            return uses;
+        }
 
         let archetype = &model.archetypes[storage.process.archetype.index()];
         self.add_arguments(&archetype.parameters, &storage.process.arguments, &mut uses);
         for &local in &archetype.locals {
             if let Initial::Value(initial) = &model.variable(local).initial {
                 self.assignments.push((Location::Variable(local), initial));
-                uses.expressions.push((initial, false));
+                uses.push(Use::Value(initial));
             }
         }
 
         if model.open_set_of(storage.process).map(Origin::Members) == Some(self.origin) {
-            for (e, _) in &uses.expressions {
+            for Use::Value(e) | Use::Condition(e) | Use::Entry(_, e) in &uses {
                 self.add_member_ids(e);
             }
         }
@@ -167,13 +177,13 @@ impl<'m> Flow<'m> {
         &mut self,
         parameters: &[VariableId],
         arguments: &'m [Argument],
-        uses: &mut Uses<'m>,
+        uses: &mut Vec<Use<'m>>,
     ) {
         for (parameter, argument) in parameters.iter().zip(arguments) {
             if let Argument::Value(value) = argument {
                 self.assignments
                     .push((Location::Variable(*parameter), value));
-                uses.expressions.push((value, false));
+                uses.push(Use::Value(value));
             }
         }
     }
@@ -183,7 +193,7 @@ impl<'m> Flow<'m> {
         step: &'m Step,
         storage: &ProcessStorage<'m>,
         code: &ProcessCode<'m>,
-        uses: &mut Uses<'m>,
+        uses: &mut Vec<Use<'m>>,
     ) {
         match step {
             Step::Let { bound, value, .. } => {
@@ -199,8 +209,10 @@ impl<'m> Flow<'m> {
                 None => self
                     .assignments
                     .push((Location::Variable(*variable), value)),
-                Some(PathStep::Index(index)) => uses.entries.push((*variable, index, false)),
-                Some(PathStep::Field(_)) => {}
+                Some(PathStep::Index(index)) if self.is_full => {
+                    uses.push(Use::Entry(*variable, index))
+                }
+                Some(PathStep::Index(_) | PathStep::Field(_)) => {}
             },
             Step::Read {
                 parameter, indices, ..
@@ -213,18 +225,18 @@ impl<'m> Flow<'m> {
                 let stored = storage.parameter(referent);
                 let global = stored.and_then(|it| it.global);
                 let variable = global.unwrap_or(referent);
-                let is_plain =
-                    stored.is_none_or(|it| matches!(it.backing, Backing::Memory | Backing::Log));
+                let is_plain = stored.map_or(self.is_full, |it| {
+                    matches!(it.backing, Backing::Memory | Backing::Log)
+                });
                 let is_link = stored.is_some_and(|it| it.delivery().is_some());
                 let is_copy = is_link || (is_plain && indices.is_empty());
 
                 // The check `open-set` covers a member's entry at `self`.
                 let is_own =
                     |index: &Expr| global.is_some() && matches!(index.kind, ExprKind::SelfId);
-                if let Some(index) = indices.first().filter(|index| is_plain && !is_own(index)) {
-                    uses.entries
-                        .push((variable, index, matches!(step, Step::Read { .. })));
-                }
+                let is_lookup = is_plain && (self.is_full || matches!(step, Step::Read { .. }));
+                let index = indices.first().filter(|index| is_lookup && !is_own(index));
+                uses.extend(index.map(|index| Use::Entry(variable, index)));
 
                 if let Step::Read { bound, .. } = step {
                     if stored.and_then(|it| it.mapping).map(Origin::Requests) == Some(self.origin) {
@@ -272,7 +284,7 @@ impl<'m> Flow<'m> {
     }
 
     /// Returns the variable that `e` names, or whose value it has read.
-    pub(super) fn variable(&self, e: &Expr) -> Option<VariableId> {
+    fn variable(&self, e: &Expr) -> Option<VariableId> {
         match e.kind {
             ExprKind::Bound(bound) => self.reads.get(&bound).copied(),
             ExprKind::Variable(variable) => Some(variable),
@@ -309,11 +321,15 @@ impl<'m> Flow<'m> {
                 .iter()
                 .flat_map(|(field, value)| inside(value, Some(*field)))
                 .collect(),
+            ExprKind::Builtin(operator, operands)
+                if matches!(operator.id, Op::Append | Op::Head) =>
+            {
+                operands.iter().flat_map(of).collect()
+            }
+            _ if !self.is_full => BTreeSet::new(),
             ExprKind::Set(items) => items.iter().flat_map(|item| inside(item, None)).collect(),
             ExprKind::Choose(binding, _) => self.select(&binding.set, None, scope),
-            ExprKind::Builtin(operator, operands)
-                if matches!(operator.id, Op::Append | Op::Head | Op::Union) =>
-            {
+            ExprKind::Builtin(operator, operands) if operator.id == Op::Union => {
                 operands.iter().flat_map(of).collect()
             }
             ExprKind::Builtin(operator, operands) if operator.id == Op::Difference => {
@@ -331,7 +347,12 @@ impl<'m> Flow<'m> {
         }
     }
 
-    fn select(&self, e: &'m Expr, field: Option<Symbol>, scope: &Scope<'m>) -> BTreeSet<Taint> {
+    pub(super) fn select(
+        &self,
+        e: &'m Expr,
+        field: Option<Symbol>,
+        scope: &Scope<'m>,
+    ) -> BTreeSet<Taint> {
         let taints = self.taints(e, scope).into_iter();
         taints.filter_map(|taint| taint.select(field)).collect()
     }
@@ -340,6 +361,7 @@ impl<'m> Flow<'m> {
     pub(super) fn inner_scope(&self, e: &'m Expr, scope: &Scope<'m>) -> Scope<'m> {
         let mut inner = scope.clone();
         let bindings: &'m [Binding] = match &e.kind {
+            _ if !self.is_full => return inner,
             ExprKind::Filter(binding, _) | ExprKind::Choose(binding, _) => {
                 std::slice::from_ref(binding)
             }
@@ -371,7 +393,7 @@ impl<'m> Flow<'m> {
     /// Returns the body and the scope of the operator that `e` calls, or `None` if no argument has a copy.
     pub(super) fn callee(&self, e: &'m Expr, scope: &Scope<'m>) -> Option<(&'m Expr, Scope<'m>)> {
         let (parameters, body, arguments, mut inner) = match &e.kind {
-            ExprKind::Call(id, arguments) => {
+            ExprKind::Call(id, arguments) if self.is_full => {
                 let definition = &self.model.operators[id.index()];
                 (
                     &definition.parameters,
@@ -404,8 +426,9 @@ impl<'m> Flow<'m> {
 
     /// Returns the domain of `function`, if it is fixed.
     pub(super) fn domain(&self, function: &'m Expr, scope: &Scope<'m>) -> Option<Domain<'m>> {
-        if let Some(variable) = self.variable(function) {
-            return self.variable_domain(variable);
+        let variable = self.variable(function);
+        if variable.is_some() || !self.is_full {
+            return self.variable_domain(variable?);
         }
         let ExprKind::Bound(bound) = function.kind else {
             return self.constant_domain(function);
@@ -433,7 +456,7 @@ impl<'m> Flow<'m> {
             .iter()
             .filter(|(target, _)| *target == Location::Variable(variable));
         if !assigned.all(|(_, value)| keeps_domain(value))
-            || self.model.is_assigned_by_macro(variable)
+            || (self.is_full && self.model.is_assigned_by_macro(variable))
         {
             return None;
         }
@@ -441,7 +464,7 @@ impl<'m> Flow<'m> {
         // An initial value is evaluated once, so its domain is fixed whatever it mentions.
         self.declared_keys(initial)
             .map(Domain::Set)
-            .or_else(|| self.constant_domain(initial))
+            .or_else(|| self.constant_domain(initial).filter(|_| self.is_full))
     }
 
     /// Returns the domain of a function whose keys depend on no variable and no argument.
