@@ -139,10 +139,9 @@ fn a_librarys_resource_goes_to_one_mapped_parameter() {
     let second = ("ASSUME TRUE", r"\* @edition: 2;");
 
     assert_silent(&project(LOG, &[resource]));
-    project(LOG, &[resource, twice, reader]).expect("check M.tla", 0, "resource of `log` twice");
     project(LOG, &[resource, twice, reader, second]).expect(
-        ENGINES[0],
-        1,
+        "check M.tla",
+        0,
         "resource of `log` twice",
     );
 

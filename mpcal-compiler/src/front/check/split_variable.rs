@@ -4,7 +4,6 @@
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
-use crate::ir::contract::violation;
 use crate::ir::normal::Normal;
 use crate::ir::resolved::{Argument, MappingMacro, Model, VariableId};
 use crate::ir::storage::{ParameterStorage, ProcessStorage};
@@ -53,7 +52,8 @@ pub(crate) fn warn_split_variables(
             });
         if let Some(first) = first {
             out.push(
-                violation(
+                Diagnostic::warning(
+                    "split-variable",
                     passed.span,
                     format!("this process gets the resource of `{name}` twice"),
                 )
