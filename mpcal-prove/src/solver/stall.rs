@@ -42,7 +42,7 @@ fn is_asleep(process_id: &str) -> Option<bool> {
         }
 
         // A script that wraps the solver sleeps while its child computes.
-        let children = fs::read_to_string(directory.join("children")).unwrap_or_default();
+        let children = fs::read_to_string(directory.join("children")).ok()?;
         for child in children.split_whitespace() {
             if !is_asleep(child)? {
                 return Some(false);
