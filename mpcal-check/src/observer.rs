@@ -692,16 +692,10 @@ impl Observe for Observer {
             // A real crash stands for the branch in which the process reads `TRUE` from its `Crash`.
             for (parameter, _) in self
                 .standard_parameters(n)
-                .filter(|(_, standard)| *standard == Standard::Crash)
+                .filter(|(_, standard)| standard.is_crash())
             {
                 let variable = ObservedVariable::behind(&parameter, n);
                 let indices = vec![self.process_id(n); parameter.index_count];
-
-                // A process that is not in the variable's domain never asks whether it has crashed.
-                let whole = variable.value(&self.state);
-                if whole.is_none_or(|mut whole| ghost::entry(&mut whole, &indices).is_err()) {
-                    continue;
-                }
                 let access = Access {
                     parameter: parameter.name.into(),
                     is_write: false,

@@ -17,7 +17,7 @@ use mpcal_compiler::trees::Standard;
 use mpcal_runtime::LogPosition;
 use mpcal_values::operators::value_index_mut;
 use mpcal_values::steps::Access;
-use mpcal_values::{Data, Function, Value};
+use mpcal_values::{Data, Function, Seq, Value};
 
 use super::link::{self, Delivery, Explanation};
 use super::{function, shortened, ObservedVariable};
@@ -29,6 +29,8 @@ pub(super) struct Ghosts {
     /// The model's first initial state.
     pub(super) initial: State,
     variables: BTreeMap<ObservedVariable, Ghost>,
+    /// The result of [`MappedAccess::lossy_delivery`] for each macro that was read.
+    deliveries: BTreeMap<Option<Standard>, Option<Delivery>>,
     journal: VecDeque<JournalEntry>,
     /// `true` once a node was upgraded. A message can then gain or lose fields on its way.
     pub(super) has_upgrades: bool,
@@ -44,8 +46,6 @@ struct Ghost {
     explanations: BTreeMap<Vec<Value>, Vec<Explanation>>,
     /// The effect of a crash that also loses the node's disk.
     effect: Option<CrashEffect>,
-    /// The result of [`MappedAccess::is_unordered`], once a read has needed it.
-    is_unordered: Option<bool>,
 }
 
 /// An event that changes ghost variables.
@@ -92,7 +92,6 @@ impl Ghosts {
                     ObservedVariable::Global(at) => crashes.effect(*at),
                     ObservedVariable::Of(..) => None,
                 },
-                is_unordered: None,
             };
             Some((*variable, ghost))
         };
@@ -103,6 +102,7 @@ impl Ghosts {
             model,
             initial,
             variables,
+            deliveries: BTreeMap::new(),
             journal: VecDeque::new(),
             has_upgrades: false,
         }
@@ -237,9 +237,19 @@ impl Ghosts {
                 first.ok_or_else(|| access.refusal(&self.model, before, None))
             })
         } else {
-            ghost.read(access, &self.model, &self.initial, self.has_upgrades)
+            let lossy = self.deliveries.entry(access.standard(&self.model));
+            let lossy = *lossy.or_insert_with(|| access.lossy_delivery(&self.model));
+            let is_durable = matches!(ghost.effect, Some(CrashEffect::ForgetQueues { .. }));
+            let delivery = lossy.or(is_durable.then_some(Delivery::Durable));
+            ghost.read(access, &self.model, delivery, self.has_upgrades)
         };
-        if let Err(why) = result {
+        let Err(why) = result else { return };
+
+        // A run may have more timers and peers than the model. The flag of such an index affects no other entry, so an
+        // access that the macro allows on a flag leaves the variable known.
+        let may_fault = !access.access.is_write;
+        let on_flag = access.replay(&self.model, &Value::Bool(false), may_fault, None);
+        if on_flag.is_empty() {
             ghost.value = Err(why);
         }
     }
@@ -318,11 +328,13 @@ impl Ghost {
     }
 
     /// Keeps the explanations that allow a read, and applies it to them. Does nothing if the value is unknown.
+    ///
+    /// Without a `delivery`, the macro's text must explain the read.
     fn read(
         &mut self,
         read: &MappedAccess,
         model: &ModelContext,
-        initial: &State,
+        delivery: Option<Delivery>,
         has_upgrades: bool,
     ) -> Result<(), String> {
         let (Ok(whole), Some(result)) = (&mut self.value, &read.access.value) else {
@@ -332,12 +344,6 @@ impl Ghost {
         let before = self.explanations.remove(&read.indices);
         let before = before.unwrap_or_else(|| vec![Explanation::new(part.clone())]);
 
-        let mut is_unordered = || {
-            *self
-                .is_unordered
-                .get_or_insert_with(|| read.is_unordered(model, initial))
-        };
-        let delivery = Delivery::of(self.effect, &mut is_unordered);
         let is_same =
             |sent: &Value| sent == result || has_upgrades && link::is_converted(sent, result);
         let replay = |may_fault| {
@@ -356,7 +362,7 @@ impl Ghost {
         if after.is_empty() && delivery.is_none() {
             after = replay(true);
         }
-        if after.is_empty() && is_unordered() {
+        if after.is_empty() && delivery == Some(Delivery::Unordered) {
             // The message is a duplicate.
             after = before;
         }
@@ -386,16 +392,22 @@ impl MappedAccess {
             .replay_access(process, &self.access, before, may_fault, is_same)
     }
 
-    /// Returns `true` if the macro can reorder and repeat messages: after it was given 1 and 2, it can yield 2, 1 and
-    /// 1.
-    fn is_unordered(&self, model: &ModelContext, initial: &State) -> bool {
+    fn standard(&self, model: &ModelContext) -> Option<Standard> {
         let process = &model.first[self.process];
-        let empty = self
-            .variable
-            .value(initial)
-            .and_then(|mut whole| entry(&mut whole, &self.indices).ok().cloned());
+        model
+            .program
+            .standard_macro(process, &self.access.parameter)
+    }
 
-        let mut values = Vec::from_iter(empty);
+    /// Returns the delivery of the macro, or `None` if it loses no messages.
+    fn lossy_delivery(&self, model: &ModelContext) -> Option<Delivery> {
+        let process = &model.first[self.process];
+        if !model.program.is_lossy(process, &self.access.parameter) {
+            return None;
+        }
+
+        // A link is unordered if it can yield 2, 1 and 1 after it was given 1 and 2.
+        let mut values = vec![Value::Seq(Seq::new())];
         for (is_write, message) in [(true, 1), (true, 2), (false, 2), (false, 1), (false, 1)] {
             let access = Access {
                 is_write,
@@ -409,16 +421,18 @@ impl MappedAccess {
             };
             values = values.iter().flat_map(replay).collect();
         }
-        !values.is_empty()
+        Some(if values.is_empty() {
+            Delivery::Lossy
+        } else {
+            Delivery::Unordered
+        })
     }
 
     /// Explains why the variable is unknown after this access, which the macro does not allow on the value `before`.
     fn refusal(&self, model: &ModelContext, before: &Value, effect: Option<CrashEffect>) -> String {
         let process = &model.first[self.process];
         let id = process.id().cloned().unwrap_or(Value::DEFAULT_INIT);
-        let standard = model
-            .program
-            .standard_macro(process, &self.access.parameter);
+        let standard = self.standard(model);
         let name = standard.map_or("", Standard::name);
 
         let (false, Some(message)) = (self.access.is_write, &self.access.value) else {
@@ -484,7 +498,7 @@ fn entries(whole: &Value, depth: usize) -> Vec<(Vec<Value>, Value)> {
 }
 
 /// Returns the part of `whole` that `indices` select.
-pub(super) fn entry<'v>(whole: &'v mut Value, indices: &[Value]) -> Result<&'v mut Value, String> {
+fn entry<'v>(whole: &'v mut Value, indices: &[Value]) -> Result<&'v mut Value, String> {
     indices.iter().try_fold(whole, |part, index| {
         let missing = |_| {
             format!("has no entry {index}: give the model's configuration the constants of the run")

@@ -1,6 +1,6 @@
 //! The inference of the faults that a link's queues have suffered, from the messages that its receiver reads.
 //!
-//! A macro loses a message when it is written, and a [`CrashEffect`] when a node crashes. Following each such choice
+//! A macro loses a message when it is written, and a crash loses those in transit. Following each such choice
 //! would take exponential time, so this module makes the choice only when a read needs it.
 //!
 //! An *inbox* is a function from each sender to the non-empty sequence of its messages. Two facts are not observed:
@@ -16,7 +16,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mpcal_compiler::eval::CrashEffect;
 use mpcal_values::operators::value_at;
 use mpcal_values::{Seq, Value};
 
@@ -36,27 +35,6 @@ pub(super) enum Delivery {
     Lossy,
     /// Any message, while the earlier ones stay in transit.
     Unordered,
-}
-
-impl Delivery {
-    /// Returns the delivery of a variable on which a lost disk has this `effect`, or `None` if its macro's text must
-    /// explain every read.
-    pub(super) fn of(
-        effect: Option<CrashEffect>,
-        is_unordered: impl FnOnce() -> bool,
-    ) -> Option<Self> {
-        if let Some(CrashEffect::CutQueues {
-            is_reliable: false, ..
-        }) = effect
-        {
-            return Some(if is_unordered() {
-                Self::Unordered
-            } else {
-                Self::Lossy
-            });
-        }
-        matches!(effect, Some(CrashEffect::ForgetQueues { .. })).then_some(Self::Durable)
-    }
 }
 
 /// A value of an inbox, or of another macro's `$variable`, that agrees with all reads and writes so far.

@@ -10,7 +10,6 @@ use super::ghost::{Ghosts, MappedAccess, Operation};
 use super::ObservedVariable;
 use crate::Interpreted;
 
-const X: ObservedVariable = ObservedVariable::Global(0);
 const INBOXES: &str = "[n \\in 1..3 |-> <<>>]";
 
 /// A run in which the processes 1, 2 and 3 access the variable `x`. Each has a node of its own.
@@ -55,6 +54,11 @@ impl Script {
             }} *)
             ===="
         );
+        Self::of(text)
+    }
+
+    /// Follows the variable behind the first parameter of process 3.
+    fn of(text: String) -> Self {
         let mut options = Options::default();
         options.configuration = Some(Source::new("m.cfg", ""));
         let compilation = Compilation::new(Source::new("m.tla", text), &|_| None, options);
@@ -62,7 +66,9 @@ impl Script {
         let interpreted = Interpreted::new(&compilation).unwrap();
         let model = Arc::clone(&interpreted.simulated().unwrap().shared);
         let initial = model.program.initial().unwrap().swap_remove(0);
-        Self(Ghosts::new(model, initial, &[X]))
+        let parameter = model.program.refs(&model.first[2]).next().unwrap();
+        let variable = ObservedVariable::behind(&parameter, 2);
+        Self(Ghosts::new(model, initial, &[variable]))
     }
 
     fn link(name: &str) -> Self {
@@ -73,7 +79,7 @@ impl Script {
     fn access(&mut self, id: usize, indices: &[i64], is_write: bool, value: Value) -> &mut Self {
         let access = MappedAccess {
             process: id - 1,
-            variable: X,
+            variable: self.0.values().next().unwrap().0,
             indices: indices.iter().copied().map(Value::Int).collect(),
             access: Access {
                 parameter: "x".into(),
@@ -160,6 +166,48 @@ fn a_read_reveals_the_losses_before_it_unless_the_link_reorders() {
 }
 
 #[test]
+fn the_macro_of_the_receiver_decides_which_faults_a_link_has() {
+    let lossy = "[_] via LossyLink(ref faults)";
+    Script::new(INBOXES, lossy, "[_] via ReorderingLink(ref faults)")
+        .access(2, &[1], true, Value::Int(6))
+        .access(1, &[1], false, Value::Int(6))
+        .send(1, &[7, 8])
+        .receive(&[8, 7])
+        .expect(EMPTY);
+}
+
+#[test]
+fn a_link_over_an_expression_may_lose_messages() {
+    let text = r"---- MODULE m ----
+        EXTENDS Integers, Sequences, TLC
+        (* --mpcal M {
+          import LossyLink;
+          archetype A(ref x[_]) { a: with (v = x[self]) { skip; }; }
+          variables faults = 0;
+          process (p \in 1..3) == instance A([n \in 1..3 |-> <<>>]) mapping @1[_] via LossyLink(ref faults);
+        } *)
+        ====";
+    Script::of(text.to_owned())
+        .send(3, &[7, 8])
+        .receive(&[8])
+        .expect(EMPTY);
+}
+
+#[test]
+fn only_a_flag_may_be_outside_the_domain() {
+    for flag in ["Timer", "FailureDetector(ref faults)", "Crash(ref faults)"] {
+        let clause = format!("[_] via {flag}");
+        Script::new("[n \\in 1..3 |-> FALSE]", &clause, &clause)
+            .access(1, &[4], false, Value::Bool(true))
+            .access(1, &[4], false, Value::Bool(false))
+            .expect("<<FALSE, FALSE, FALSE>>");
+    }
+    Script::link("LossyLink(ref faults)")
+        .access(1, &[4], true, Value::Int(7))
+        .expect("the constants of the run");
+}
+
+#[test]
 fn a_broadcast_reaches_every_explanation() {
     for (broadcast, link) in [
         ("Broadcast", "ReliableLink"),
@@ -218,6 +266,10 @@ fn a_workload_may_exceed_the_arguments_of_a_macro() {
         script.access(1, &[], true, Value::Int(5)).expect("<<5>>");
         script.access(1, &[], false, result).expect("<<>>");
     }
+
+    // Only the node's log knows this call.
+    let failed = Value::record([status("failed")]);
+    script.access(1, &[], false, failed).expect("<<>>");
 }
 
 #[test]

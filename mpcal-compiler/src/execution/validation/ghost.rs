@@ -10,6 +10,7 @@
 
 use std::ops::ControlFlow;
 
+use mpcal_values::operators::value_at;
 use mpcal_values::steps::Access;
 use mpcal_values::Value;
 
@@ -21,6 +22,7 @@ use crate::execution::interpreter::program::{Process, Program};
 use crate::execution::interpreter::section::PathStop;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, VariableId};
+use crate::ir::standard::Kind;
 
 /// The interpreter of one path through a macro's block.
 struct GhostPath<'p, 'r> {
@@ -57,6 +59,13 @@ impl Program {
         let (Some((variable, mapping)), Some(value)) = (used, &access.value) else {
             return Vec::new();
         };
+
+        // A node's log may report a call as failed after a crash has removed it from the variable.
+        let is_call = self.model.kind_of(mapping) == Some(Kind::Call);
+        if is_call && !access.is_write && value_at(before, &process.id).is_err() {
+            return vec![before.clone()];
+        }
+
         let blocks = &self.normal.mapping_macros[mapping.index()];
         let block = if access.is_write {
             &blocks.write
