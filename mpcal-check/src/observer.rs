@@ -102,6 +102,8 @@ struct Observer {
     upgraded: BTreeMap<String, bool>,
     /// The nodes that have lost their disks, and have not started a process since.
     wiped: BTreeSet<String>,
+    /// The crashed processes whose restart is not part of `state` yet, except those whose model spells out the crash.
+    crashed: BTreeSet<usize>,
 }
 
 /// The event after which a predicate is evaluated.
@@ -217,6 +219,7 @@ impl Observer {
             ghosts: Ghosts::new(shared.clone(), state.clone(), &ghosts),
             shared,
             wiped: BTreeSet::new(),
+            crashed: BTreeSet::new(),
             state,
             starting: BTreeMap::new(),
             nodes: BTreeMap::new(),
@@ -364,6 +367,14 @@ impl Observer {
 
         if !starting.is_empty() {
             self.ghosts.roll_back(node);
+        }
+
+        // The calls and leases end together with the labels that waited for them, so no invariant sees only one change.
+        let started = starting.iter().map(|(n, _)| *n);
+        let restarted: Vec<_> = started.filter(|n| self.crashed.remove(n)).collect();
+        if !restarted.is_empty() {
+            self.ghosts
+                .apply(node, vec![Operation::Restart(restarted)], Vec::new());
         }
         self.update_ghosts();
     }
@@ -689,6 +700,13 @@ impl Observe for Observer {
     fn crash(&mut self, node: &str) {
         let mut operations = Vec::new();
         for (&n, _) in self.nodes.iter().filter(|(_, host)| *host == node) {
+            if !self
+                .standard_parameters(n)
+                .any(|(_, standard)| standard.is_crash())
+            {
+                self.crashed.insert(n);
+            }
+
             // A real crash stands for the branch in which the process reads `TRUE` from its `Crash`.
             for (parameter, _) in self
                 .standard_parameters(n)

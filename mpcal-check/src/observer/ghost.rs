@@ -2,7 +2,7 @@
 //!
 //! A resource replaces such a variable on the nodes, so no node holds its value. The observer keeps the value instead.
 //! The interpreter replays each committed read and write on the macro's own text, and executes the [`CrashEffect`] of a
-//! lost disk. Only the faults of queues, which no step shows when they happen, are [inferred](link) here.
+//! restart. Only the faults of queues, which no step shows when they happen, are [inferred](link) here.
 //!
 //! A crash undoes the steps whose log records it loses. A journal therefore holds the steps since the oldest one that is
 //! not yet durable. Undoing a step restores the values from before it, and replays the later steps that survive. Output
@@ -22,6 +22,8 @@ use mpcal_values::{Data, Function, Seq, Value};
 use super::link::{self, Delivery, Explanation};
 use super::{function, shortened, ObservedVariable};
 use crate::engine::context::ModelContext;
+
+const HAS_STARTED: &str = "the observer has started from an initial state";
 
 /// The values of the ghost variables, and the steps that a crash may still undo.
 pub(super) struct Ghosts {
@@ -51,6 +53,8 @@ struct Ghost {
 /// An event that changes ghost variables.
 pub(super) enum Operation {
     Access(MappedAccess),
+    /// The restart after a crash of the processes with these indices.
+    Restart(Vec<usize>),
     /// The restart without its disk of the node that runs the processes with these indices.
     LoseDisk(Vec<usize>),
 }
@@ -156,6 +160,7 @@ impl Ghosts {
         for operation in &operations {
             match operation {
                 Operation::Access(access) => self.access(access),
+                Operation::Restart(processes) => self.restart(processes),
                 Operation::LoseDisk(processes) => self.lose_disk(processes),
             }
         }
@@ -254,6 +259,39 @@ impl Ghosts {
         }
     }
 
+    /// Applies a crash of `processes` to their calls, their leases and their own variables.
+    fn restart(&mut self, processes: &[usize]) {
+        let crashes = LazyCell::new(|| Crashes::new(&self.model.program).expect(HAS_STARTED));
+        for (variable, ghost) in &mut self.variables {
+            let lease_depth = match (*variable, ghost.effect) {
+                (_, Some(CrashEffect::RestartLeases { index_count })) => Some(index_count + 1),
+                (_, Some(CrashEffect::ForgetCalls { .. })) | (ObservedVariable::Of(..), _) => None,
+                (ObservedVariable::Global(_), _) => continue,
+            };
+            if ghost.value.as_ref().ok() == variable.value(&self.initial).as_ref() {
+                continue;
+            }
+
+            let result = ghost.update(&[], &|before| {
+                let mut after =
+                    value_after_crash(&crashes, &self.initial, *variable, before, processes);
+
+                // A grantor's timer started some time before this step, so it need not outlast the leases that run now.
+                for (holder, grantors) in
+                    lease_depth.iter().flat_map(|depth| entries(before, *depth))
+                {
+                    if let Ok(running) = entry(&mut after, &holder) {
+                        *running = grantors;
+                    }
+                }
+                Ok(after)
+            });
+            if let Err(why) = result {
+                ghost.value = Err(why);
+            }
+        }
+    }
+
     /// Applies the crash in which the node of `processes` loses its disk.
     fn lose_disk(&mut self, processes: &[usize]) {
         let crashes = disk_losses(&self.model);
@@ -271,10 +309,13 @@ impl Ghosts {
             }
 
             let result = ghost.update(&[], &|before| {
-                let mut state = self.initial.clone();
-                variable.set(&mut state, before.clone());
-                let after = variable.value(&after_crash(&crashes, state, processes));
-                Ok(after.expect("a crash removes no variable"))
+                Ok(value_after_crash(
+                    &crashes,
+                    &self.initial,
+                    *variable,
+                    before,
+                    processes,
+                ))
             });
             if let Err(why) = result {
                 ghost.value = Err(why);
@@ -473,7 +514,7 @@ impl MappedAccess {
 
 /// Returns the crash actions of `model` in which a node loses its disk.
 pub(super) fn disk_losses(model: &ModelContext) -> Crashes<'_> {
-    Crashes::without_disks(&model.program).expect("the observer has started from an initial state")
+    Crashes::without_disks(&model.program).expect(HAS_STARTED)
 }
 
 /// Returns `state` after a crash of the node of `processes`.
@@ -482,6 +523,20 @@ pub(super) fn disk_losses(model: &ModelContext) -> Crashes<'_> {
 pub(super) fn after_crash(crashes: &Crashes<'_>, state: State, processes: &[usize]) -> State {
     let mut states = crashes.crash(state, &mut CrashState::default(), processes, &|_| 0);
     states.swap_remove(0)
+}
+
+/// Returns the value of `variable` after a crash of `processes`, if it had the value `before`.
+fn value_after_crash(
+    crashes: &Crashes<'_>,
+    initial: &State,
+    variable: ObservedVariable,
+    before: &Value,
+    processes: &[usize],
+) -> Value {
+    let mut state = initial.clone();
+    variable.set(&mut state, before.clone());
+    let after = variable.value(&after_crash(crashes, state, processes));
+    after.expect("a crash removes no variable")
 }
 
 /// Returns each list of `depth` indices that `whole` accepts, with the part that it selects.

@@ -108,6 +108,12 @@ impl Script {
         self
     }
 
+    fn restart(&mut self, id: usize) -> &mut Self {
+        self.0
+            .apply("node", vec![Operation::Restart(vec![id - 1])], Vec::new());
+        self
+    }
+
     fn lose_disk(&mut self, id: usize) -> &mut Self {
         self.0
             .apply("node", vec![Operation::LoseDisk(vec![id - 1])], Vec::new());
@@ -325,6 +331,30 @@ fn any_answer_of_a_timer_or_a_detector_is_followed() {
     script
         .access(1, &[1], true, Value::Bool(false))
         .expect("<<FALSE, FALSE, FALSE>>");
+}
+
+#[test]
+fn a_restart_ends_the_calls_and_leases_of_its_process() {
+    let call = " via Call(ref faults, {1})";
+    Script::new("<<>>", call, call)
+        .access(1, &[], true, Value::Int(5))
+        .access(2, &[], true, Value::Int(6))
+        .restart(2)
+        .expect("<<5>>");
+
+    // The lease may have started after the grantor's new timer, so it may outlast that timer.
+    Script::new(
+        "<<>>",
+        " via Lease(ref faults)",
+        " via LeaseGrant(ref faults, TRUE)",
+    )
+    .access(1, &[], true, Value::Bool(true))
+    .restart(3)
+    .access(3, &[], false, Value::Bool(true))
+    .access(1, &[], false, Value::Bool(true))
+    .expect("<<{}>>")
+    .restart(1)
+    .expect("<<>>");
 }
 
 #[test]
