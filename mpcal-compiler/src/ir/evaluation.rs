@@ -12,6 +12,9 @@ use super::patterns::builtin;
 use super::resolved::{Expr, ExprKind};
 use crate::base::operators::Op;
 
+/// The size of the largest literal set in which a node finds an element by comparisons, without building the set.
+pub(crate) const MAX_COMPARED_ITEMS: usize = 4;
+
 /// Returns `true` if a quantifier or `CHOOSE` over `set`, or over a name for it, builds one element at a time. The
 /// search then succeeds on a huge set if it ends early.
 pub(crate) fn is_streamed(set: &Expr) -> bool {

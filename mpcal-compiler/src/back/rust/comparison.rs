@@ -11,6 +11,7 @@ use super::Emitter;
 use crate::base::operators::Op;
 use crate::base::symbol::Symbol;
 use crate::ir::alpha_rename::free::FreeName;
+use crate::ir::evaluation::MAX_COMPARED_ITEMS;
 use crate::ir::resolved::{Expr, ExprKind};
 use crate::ir::types::Type;
 use crate::middle::plan::terms::builtin;
@@ -230,7 +231,7 @@ impl Emitter<'_> {
                 let test = rust!({ let #name = #value; #p }).at(Precedence::Block);
                 return Rust::joined(vec![inside, test], Precedence::And);
             }
-            ExprKind::Set(items) if items.len() <= 4 => {
+            ExprKind::Set(items) if items.len() <= MAX_COMPARED_ITEMS => {
                 let tests: Vec<_> = items
                     .iter()
                     .map(|i| self.equality(x, i, false, s))

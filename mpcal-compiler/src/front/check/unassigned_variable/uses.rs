@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::paths::{Name, Paths};
 use crate::base::operators::Op;
 use crate::base::source::Span;
-use crate::ir::evaluation::tolerates_unassigned;
+use crate::ir::evaluation::{tolerates_unassigned, MAX_COMPARED_ITEMS};
 use crate::ir::resolved::{Expr, ExprKind, VariableId};
 
 /// The way in which a statement or an operator uses a value.
@@ -133,7 +133,7 @@ fn is_short_list(set: &Expr) -> bool {
             ExprKind::Variable(_) | ExprKind::Int(_) | ExprKind::Str(_)
         )
     };
-    matches!(&set.kind, ExprKind::Set(items) if items.len() <= 4 && items.iter().all(is_atom))
+    matches!(&set.kind, ExprKind::Set(items) if items.len() <= MAX_COMPARED_ITEMS && items.iter().all(is_atom))
 }
 
 fn evaluates_all_operands(e: &Expr) -> bool {
