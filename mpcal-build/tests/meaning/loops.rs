@@ -48,3 +48,10 @@ fn only_a_loop_skips_an_unused_capture() {
         check("", &condition, is_loop);
     }
 }
+
+#[test]
+fn no_node_builds_a_wide_product_that_the_checker_searches() {
+    let product = ["(1..9)"; 9].join(r" \X ");
+    let condition = format!(r"(CHOOSE t \in {product} : TRUE)[1] = 1");
+    project(HEAD, &condition, "").expect("rust M.tla", 1, "more than eight sets");
+}

@@ -22,7 +22,7 @@ impl Emitter<'_> {
         let [binding] = bindings else { return None };
         let set = &*binding.set;
 
-        // The planner has turned a quantifier over such a product into nested loops. Only a `CHOOSE` builds it.
+        // The planner has turned a quantifier over such a product into nested loops. A `CHOOSE` does not compile.
         let is_too_wide =
             matches!(builtin(set), Some((Op::Product, factors)) if factors.len() > MAX_TUPLE);
         if self.is_for_signatures || !LOOPS.contains(&name) || is_too_wide {
