@@ -8,6 +8,9 @@ Bad == Head(Tail(<<1>>))
 Add(a, b) == a + b
 First(a, b) == a";
 
+const RECURSION: &str =
+    r"RECURSIVE F(_, _) F(S, d) == IF S = {} THEN 0 ELSE LET x == CHOOSE x \in S : TRUE";
+
 /// Asserts that `condition`, which passes `Bad` on and never uses it, succeeds everywhere if it `is_loop`, and nowhere
 /// otherwise.
 #[track_caller]
@@ -54,4 +57,11 @@ fn no_node_builds_a_wide_product_that_the_checker_searches() {
     let product = ["(1..9)"; 9].join(r" \X ");
     let condition = format!(r"(CHOOSE t \in {product} : TRUE)[1] = 1");
     project(HEAD, &condition, "").expect("rust M.tla", 1, "more than eight sets");
+}
+
+#[test]
+fn a_recursion_over_a_dynamically_typed_set_is_a_loop() {
+    let definition = format!(r"{RECURSION} IN x + d + F(S \ {{x}}, d)");
+    let condition = r#"F(<<None, 1, "a">>[Len(<<1>>)], Bad) = 0"#;
+    check(&definition, condition, true);
 }

@@ -18,11 +18,13 @@ impl Planner<'_> {
     /// Returns the body of the operator `id` as a fold, if it is a [`SetLoop`].
     pub(super) fn fold(&self, id: OperatorId) -> Option<Expr> {
         let found = SetLoop::of_operator(&self.written.model, id)?;
-        let source = found.source.clone();
-        let set_type @ Type::Set(_) = self.ty(&source) else {
-            // The checker has no types, so it takes this for a loop too. `docs/differences.md` lists the difference.
-            return None;
+
+        // The checker has no types, so a dynamically typed set must be a loop too.
+        let set_type = match self.ty(found.source) {
+            ty @ Type::Set(_) => ty,
+            _ => Type::Set(self.bound_type(found.element).into()),
         };
+        let source = self.cast(found.source.clone(), &set_type);
 
         let result_type = self.ty(&self.written.model.operators[id.index()].body);
         let next = |value: &Expr| self.let_in(found.locals.to_vec(), value.clone());
