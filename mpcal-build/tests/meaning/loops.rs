@@ -65,3 +65,21 @@ fn a_recursion_over_a_dynamically_typed_set_is_a_loop() {
     let condition = r#"F(<<None, 1, "a">>[Len(<<1>>)], Bad) = 0"#;
     check(&definition, condition, true);
 }
+
+#[test]
+fn the_passed_operator_decides_whether_a_fold_is_a_loop() {
+    let definitions = r"Reduce(Op(_, _), T) ==
+  LET f[S \in SUBSET T] == IF S = {} THEN 0 ELSE LET x == CHOOSE x \in S : TRUE IN Op(x, f[S \ {x}]) IN f[T]
+Forward(Op(_, _), T) == Reduce(Op, T)";
+    for (step, is_loop) in [
+        ("a + b + d", true),
+        ("Add(d, b)", true),
+        ("a + d", false),
+        ("Print(a, d) + b", false),
+    ] {
+        for fold in ["Reduce", "Forward"] {
+            let condition = format!("LET d == Bad IN {fold}(LAMBDA a, b : {step}, None) = 0");
+            check(definitions, &condition, is_loop);
+        }
+    }
+}

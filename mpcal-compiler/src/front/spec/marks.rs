@@ -3,6 +3,8 @@
 //! A translation starts with the author's `define` sections. From `Init` on, each definition is either code that a node
 //! runs, or bookkeeping that selects processes by their ids, such as the crash step.
 
+use std::collections::HashMap;
+
 use mpcal_eval::spec::{Builtin, Definition, Location, Spec, Term, TermKind};
 use mpcal_eval::{Difference, Marks};
 
@@ -13,6 +15,7 @@ use crate::base::source::{Source, Sources, Span};
 use crate::front::community;
 use crate::front::modules::program::{EntityId, EntityKind, Program};
 use crate::ir::evaluation::{is_streamed, SetLoop, Target};
+use crate::ir::patterns::{children, is_name};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition, Variable};
 use crate::ir::terms::loop_operands;
 use crate::ir::translated::TranslatedItem;
@@ -34,76 +37,115 @@ pub(super) fn of_definitions(program: &Program<'_>, overrides: &Overrides) -> Ma
     });
     let substitutions = program.instances.iter().flat_map(|one| &one.substitutions);
 
+    let mut scope = Scope {
+        program,
+        overrides,
+        locals: HashMap::new(),
+        arguments: HashMap::new(),
+    };
     let mut marks = Marks::default();
+    let mut definitions = Vec::new();
     for definition in defined.chain(substitutions.map(|(_, value)| value)) {
-        let mut scope = Scope {
-            program,
-            overrides,
-            locals: Vec::new(),
-            parameters: Vec::new(),
-        };
-        scope.mark_definition(&definition.parameters, &definition.body, &mut marks);
+        scope.visit(&definition.body, &mut marks.streamed);
+        definitions.push((&definition.parameters, &definition.body));
+    }
+
+    let locals = scope.locals.values();
+    definitions.extend(locals.map(|local| (&local.parameters, &local.body)));
+    for (parameters, body) in definitions {
+        if let Some(found) = SetLoop::of(parameters, body, &|e| scope.target(e)) {
+            marks.loop_operands.extend(loop_operands(&found));
+        }
     }
     marks
 }
 
-/// The names that a part of a top-level definition can use. Ids are unique, so no name has to leave the scope.
+/// The names of a whole program. Ids are unique, so no name has to leave the scope.
 ///
 /// A node runs the specialized model, in which a recursive `LET` and the operators around it are at the top level.
 struct Scope<'p> {
     program: &'p Program<'p>,
     overrides: &'p Overrides,
-    locals: Vec<&'p LetDefinition>,
-    parameters: Vec<BoundId>,
+    locals: HashMap<BoundId, &'p LetDefinition>,
+    /// The arguments that the calls of a definition pass for each of its parameters.
+    arguments: HashMap<BoundId, Vec<&'p Expr>>,
 }
 
 impl<'p> Scope<'p> {
-    fn mark_definition(&mut self, parameters: &[BoundId], body: &'p Expr, marks: &mut Marks) {
-        self.parameters.extend(parameters);
-        if let Some(found) = SetLoop::of(parameters, body, &|e| self.target(e)) {
-            marks.loop_operands.extend(loop_operands(&found));
-        }
-        self.mark(body, marks);
-    }
-
-    fn mark(&mut self, e: &'p Expr, marks: &mut Marks) {
+    /// Records the definitions, the arguments and the streamed sets in `e`.
+    fn visit(&mut self, e: &'p Expr, streamed: &mut Vec<Location>) {
         if is_streamed(e) {
             let Span { start, end } = e.span;
-            marks.streamed.push(Location { start, end });
+            streamed.push(Location { start, end });
         }
-
-        let ExprKind::Let(locals, body) = &e.kind else {
-            return e.each_child(&mut |child| self.mark(child, marks));
-        };
-        self.locals.extend(locals);
-        for local in locals {
-            self.mark_definition(&local.parameters, &local.body, marks);
+        if let ExprKind::Let(locals, _) = &e.kind {
+            self.locals
+                .extend(locals.iter().map(|local| (local.bound, local)));
         }
-        self.mark(body, marks);
+        if let Some(Target::Defined(parameters, _)) = self.target(e) {
+            // The arguments of an instance precede those of its operator.
+            for (parameter, argument) in parameters.iter().rev().zip(children(e).into_iter().rev())
+            {
+                self.arguments.entry(*parameter).or_default().push(argument);
+            }
+        }
+        e.each_child(&mut |child| self.visit(child, streamed));
     }
 
     fn target(&self, e: &Expr) -> Option<Target<'p>> {
         match e.kind {
             ExprKind::Call(id, ref arguments) => self.entity(id, !arguments.is_empty()),
-            ExprKind::CallBound(id, _) if self.parameters.contains(&id) => Some(Target::Unknown),
+            ExprKind::BuiltinRef(op) => Some(Target::Builtin(op.id)),
+            ExprKind::CallBound(id, _) if !self.locals.contains_key(&id) => {
+                Some(Target::Parameter(self.passed_for(id, &mut Vec::new())))
+            }
             ExprKind::Bound(id) | ExprKind::CallBound(id, _) => {
-                let local = self.locals.iter().find(|local| local.bound == id)?;
+                let local = *self.locals.get(&id)?;
                 Some(Target::Defined(&local.parameters, &local.body))
             }
             _ => None,
         }
     }
 
+    /// Returns the operators that reach `parameter`, except through a parameter that has been `visited`.
+    fn passed_for(&self, parameter: BoundId, visited: &mut Vec<BoundId>) -> Vec<Target<'p>> {
+        visited.push(parameter);
+        let mut passed = Vec::new();
+        for argument in self
+            .arguments
+            .get(&parameter)
+            .into_iter()
+            .flatten()
+            .copied()
+        {
+            // The name of an operator has become a `LAMBDA` that only calls it.
+            let (names, body) = match &argument.kind {
+                ExprKind::Lambda(names, body) => (&names[..], &**body),
+                _ => (&[][..], argument),
+            };
+            let operands = children(body);
+            let only_calls = operands.len() == names.len()
+                && operands
+                    .iter()
+                    .zip(names)
+                    .all(|(operand, name)| is_name(operand, *name));
+
+            match body.kind {
+                _ if !only_calls => passed.push(Target::Defined(names, body)),
+                ExprKind::CallBound(id, _) if visited.contains(&id) => {}
+                ExprKind::CallBound(id, _) if !self.locals.contains_key(&id) => {
+                    passed.extend(self.passed_for(id, visited));
+                }
+                _ => passed.push(self.target(body).unwrap_or(Target::Defined(names, body))),
+            }
+        }
+        passed
+    }
+
     fn entity(&self, id: EntityId, has_arguments: bool) -> Option<Target<'p>> {
         let program = self.program;
         if program.is_declaration(id) {
-            // An instance substitutes an operator for any constant that the root module lacks.
-            let is_root = program.lookup(program.root, &program.entity(id).name) == Some(id);
-            return has_arguments.then_some(if is_root {
-                Target::Program
-            } else {
-                Target::Unknown
-            });
+            return has_arguments.then_some(Target::Program);
         }
 
         let entity = program.original(self.overrides.replacement(program, id).unwrap_or(id));
@@ -111,7 +153,7 @@ impl<'p> Scope<'p> {
             return Some(Target::Defined(&definition.parameters, &definition.body));
         }
         let row = operators::named(&entity.name).filter(|row| row.id != Op::User);
-        Some(row.map_or(Target::Unknown, |row| Target::Builtin(row.id)))
+        Some(row.map_or(Target::Program, |row| Target::Builtin(row.id)))
     }
 }
 

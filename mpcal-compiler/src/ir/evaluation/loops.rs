@@ -20,19 +20,28 @@ use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition, Model, Operato
 const MAX_DEPTH: usize = 2;
 
 /// The operator that an expression calls or names.
-#[derive(Clone, Copy)]
 pub(crate) enum Target<'e> {
     Builtin(Op),
     /// A definition, with its parameters and its body. The address of the body identifies it.
     Defined(&'e [BoundId], &'e Expr),
-    /// A constant operator, which the user's program implements.
+    /// An operator whose text is not known here, such as a constant that the user's program implements.
     Program,
-    /// An operator whose text is not known here. It is taken to use all of its arguments.
+    /// An operator parameter, with every operator that is passed for it.
     #[cfg_attr(
         not(feature = "interpret"),
         expect(dead_code, reason = "a specialized model has none")
     )]
-    Unknown,
+    Parameter(Vec<Self>),
+}
+
+impl Target<'_> {
+    /// Returns the operators that a call can run.
+    fn choices(&self) -> &[Self] {
+        match self {
+            Self::Parameter(passed) => passed,
+            Self::Builtin(_) | Self::Defined(..) | Self::Program => std::slice::from_ref(self),
+        }
+    }
 }
 
 /// The parts of a recursion that is a loop.
@@ -133,12 +142,13 @@ impl<'e> SetLoop<'e> {
         let is_rest =
             |e: &'e Expr| accumulator.is_none() && changes(e).is_some_and(|all| all.is_empty());
 
-        // A loop has neither the remaining set nor a way to call itself.
+        // A loop has neither the remaining set nor a way to call itself. An operator that is passed to it may call the
+        // definition, as in nested folds, because a node runs a copy for each such operator.
         let mut repeated: Vec<_> = locals.iter().map(|local| &local.body).collect();
         repeated.push(accumulator.map_or(&**step, |(_, next)| next));
         let needs_recursion = |e: &'e Expr| is_name(e, *set) || recursion.calls(e, whole);
-        if recursion.reaches(repeated, &is_rest, &needs_recursion)
-            || recursion.reaches(vec![&**base], &|_| false, &needs_recursion)
+        if recursion.reaches(repeated, false, &is_rest, &needs_recursion)
+            || recursion.reaches(vec![&**base], false, &|_| false, &needs_recursion)
         {
             return None;
         }
@@ -152,7 +162,7 @@ impl<'e> SetLoop<'e> {
             };
             is_name(element, *set)
                 && is_power_set(domain)
-                && !recursion.reaches(vec![domain], &|_| false, &varies)
+                && !recursion.reaches(vec![domain], false, &|_| false, &varies)
         };
         if !guard.into_iter().flat_map(conjuncts).all(holds_for_subsets) {
             return None;
@@ -162,7 +172,7 @@ impl<'e> SetLoop<'e> {
         // nor show their order.
         let is_reversible = || {
             recursion.always_uses(level, &is_rest, MAX_DEPTH)
-                && !recursion.reaches(vec![&**level], &is_rest, &|e| recursion.has_effect(e))
+                && !recursion.reaches(vec![&**level], true, &is_rest, &|e| recursion.has_effect(e))
         };
         (accumulator.is_some() || is_reversible()).then_some(Self {
             guard,
@@ -222,10 +232,13 @@ impl<'e> Recursion<'_, 'e> {
     }
 
     fn has_effect(&self, e: &Expr) -> bool {
-        matches!(
-            self.target(e),
-            Some(Target::Program | Target::Builtin(Op::Print | Op::PrintT | Op::Assert))
-        )
+        let target = self.target(e);
+        target.iter().flat_map(Target::choices).any(|choice| {
+            matches!(
+                choice,
+                Target::Program | Target::Builtin(Op::Print | Op::PrintT | Op::Assert)
+            )
+        })
     }
 
     /// Returns the set of a test such as `S = {}` or `Cardinality(S) > 0`, with `true` if the test means that it is empty.
@@ -297,6 +310,7 @@ impl<'e> Recursion<'_, 'e> {
     fn reaches(
         &self,
         mut pending: Vec<&'e Expr>,
+        follows_parameters: bool,
         is_skipped: &dyn Fn(&'e Expr) -> bool,
         test: &dyn Fn(&'e Expr) -> bool,
     ) -> bool {
@@ -310,10 +324,16 @@ impl<'e> Recursion<'_, 'e> {
             }
 
             pending.extend(children(e));
-            if let Some(Target::Defined(_, body)) = self.target(e) {
-                if !visited.contains(&ptr::from_ref(body)) {
-                    visited.push(ptr::from_ref(body));
-                    pending.push(body);
+            let target = self
+                .target(e)
+                .filter(|target| follows_parameters || !matches!(target, Target::Parameter(_)));
+            for choice in target.iter().flat_map(Target::choices) {
+                match *choice {
+                    Target::Defined(_, body) if !visited.contains(&ptr::from_ref(body)) => {
+                        visited.push(ptr::from_ref(body));
+                        pending.push(body);
+                    }
+                    _ => {}
                 }
             }
         }
@@ -332,22 +352,22 @@ impl<'e> Recursion<'_, 'e> {
         };
 
         let operands = children(e);
-        match (self.target(e), &e.kind) {
-            (
-                Some(
-                    Target::Builtin(Op::Implies | Op::In | Op::NotIn | Op::User) | Target::Program,
-                ),
-                _,
-            ) => false,
-            (Some(Target::Builtin(_) | Target::Unknown), _)
-            | (None, ExprKind::Tuple(_) | ExprKind::Set(_) | ExprKind::Record(_)) => {
-                operands.into_iter().any(uses)
-            }
-            (Some(Target::Defined(parameters, body)), _) => {
+        let is_used_by = |callee: &Target<'e>| match *callee {
+            Target::Builtin(Op::Implies | Op::In | Op::NotIn | Op::User)
+            | Target::Program
+            | Target::Parameter(_) => false,
+            Target::Builtin(_) => operands.iter().copied().any(uses),
+            Target::Defined(parameters, body) => {
                 // The arguments of an instance precede those of its operator.
-                let mut arguments = operands.into_iter().rev().zip(parameters.iter().rev());
+                let mut arguments = operands.iter().copied().rev().zip(parameters.iter().rev());
                 arguments.any(|(argument, parameter)| passes(argument, *parameter, body))
-                    && !self.reaches(vec![body], &|_| false, &|e| self.calls(e, body))
+                    && !self.reaches(vec![body], false, &|_| false, &|e| self.calls(e, body))
+            }
+        };
+        match (self.target(e), &e.kind) {
+            (Some(target), _) => target.choices().iter().all(is_used_by),
+            (None, ExprKind::Tuple(_) | ExprKind::Set(_) | ExprKind::Record(_)) => {
+                operands.iter().copied().any(uses)
             }
             (None, ExprKind::If(condition, then, otherwise)) => {
                 uses(condition) || (uses(then) && uses(otherwise))
