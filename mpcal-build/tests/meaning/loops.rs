@@ -83,3 +83,15 @@ Forward(Op(_, _), T) == Reduce(Op, T)";
         }
     }
 }
+
+#[test]
+fn a_lifted_definition_prevents_a_loop() {
+    for (local, value, is_loop) in [
+        ("G(n) == n + d", "G(x)", true),
+        (r"g[n \in 0..1] == IF n = 0 THEN d ELSE g[0]", "g[1]", false),
+        ("G(Op(_)) == Op(d)", "G(LAMBDA n : n + x)", false),
+    ] {
+        let definition = format!(r"{RECURSION} {local} IN {value} + F(S \ {{x}}, d)");
+        check(&definition, "F(None, Bad) = 0", is_loop);
+    }
+}

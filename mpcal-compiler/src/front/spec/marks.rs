@@ -15,7 +15,7 @@ use crate::base::source::{Source, Sources, Span};
 use crate::front::community;
 use crate::front::modules::program::{EntityId, EntityKind, Program};
 use crate::ir::evaluation::{is_streamed, SetLoop, Target};
-use crate::ir::patterns::{children, is_name};
+use crate::ir::patterns::{children, is_name, mentions};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition, Variable};
 use crate::ir::terms::loop_operands;
 use crate::ir::translated::TranslatedItem;
@@ -53,11 +53,27 @@ pub(super) fn of_definitions(program: &Program<'_>, overrides: &Overrides) -> Ma
     let locals = scope.locals.values();
     definitions.extend(locals.map(|local| (&local.parameters, &local.body)));
     for (parameters, body) in definitions {
-        if let Some(found) = SetLoop::of(parameters, body, &|e| scope.target(e)) {
+        let found = SetLoop::of(parameters, body, &|e| scope.target(e));
+        if let Some(found) = found.filter(|_| !body.any(&mut may_be_lifted)) {
             marks.loop_operands.extend(loop_operands(&found));
         }
     }
     marks
+}
+
+/// Returns `true` if `e` is a `LET` that specialization may move to the top level, which can prevent a loop around it.
+fn may_be_lifted(e: &Expr) -> bool {
+    let ExprKind::Let(locals, _) = &e.kind else {
+        return false;
+    };
+    let passes_operator =
+        e.any(&mut |e| matches!(e.kind, ExprKind::Lambda(..) | ExprKind::BuiltinRef(_)));
+    locals.iter().enumerate().any(|(at, local)| {
+        let is_recursive = locals[at..]
+            .iter()
+            .any(|later| mentions(&local.body, later.bound));
+        is_recursive || passes_operator && !local.parameters.is_empty()
+    })
 }
 
 /// The names of a whole program. Ids are unique, so no name has to leave the scope.
