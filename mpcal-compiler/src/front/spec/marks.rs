@@ -3,7 +3,7 @@
 //! A translation starts with the author's `define` sections. From `Init` on, each definition is either code that a node
 //! runs, or bookkeeping that selects processes by their ids, such as the crash step.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 use mpcal_eval::spec::{Builtin, Definition, Location, Spec, Term, TermKind};
 use mpcal_eval::{Difference, Marks};
@@ -40,8 +40,8 @@ pub(super) fn of_definitions(program: &Program<'_>, overrides: &Overrides) -> Ma
     let mut scope = Scope {
         program,
         overrides,
-        locals: HashMap::new(),
-        arguments: HashMap::new(),
+        locals: BTreeMap::new(),
+        arguments: BTreeMap::new(),
     };
     let mut marks = Marks::default();
     let mut definitions = Vec::new();
@@ -82,9 +82,9 @@ fn may_be_lifted(e: &Expr) -> bool {
 struct Scope<'p> {
     program: &'p Program<'p>,
     overrides: &'p Overrides,
-    locals: HashMap<BoundId, &'p LetDefinition>,
+    locals: BTreeMap<BoundId, &'p LetDefinition>,
     /// The arguments that the calls of a definition pass for each of its parameters.
-    arguments: HashMap<BoundId, Vec<&'p Expr>>,
+    arguments: BTreeMap<BoundId, Vec<&'p Expr>>,
 }
 
 impl<'p> Scope<'p> {
