@@ -82,6 +82,12 @@ Forward(Op(_, _), T) == Reduce(Op, T)";
             check(definitions, &condition, is_loop);
         }
     }
+
+    for (inner, is_loop) in [("Reduce(Add, T)", true), (r"G(T \ {a})", false)] {
+        let outer = format!("LET d == Bad IN Reduce(LAMBDA a, b : b + d + {inner}, T)");
+        let definitions = format!("{definitions}\nRECURSIVE G(_) G(T) == {outer}");
+        check(&definitions, "G(None) = 0", is_loop);
+    }
 }
 
 #[test]

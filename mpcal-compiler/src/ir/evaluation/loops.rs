@@ -142,11 +142,11 @@ impl<'e> SetLoop<'e> {
         let is_rest =
             |e: &'e Expr| accumulator.is_none() && changes(e).is_some_and(|all| all.is_empty());
 
-        // A loop has neither the remaining set nor a way to call itself. An operator that is passed to it may call the
-        // definition, as in nested folds, because a node runs a copy for each such operator.
+        // A loop has neither the remaining set nor a way to call itself.
         let mut repeated: Vec<_> = locals.iter().map(|local| &local.body).collect();
         repeated.push(accumulator.map_or(&**step, |(_, next)| next));
-        let needs_recursion = |e: &'e Expr| is_name(e, *set) || recursion.calls(e, whole);
+        let needs_recursion =
+            |e: &'e Expr| is_name(e, *set) || recursion.calls(e, whole) || recursion.reenters(e);
         if recursion.reaches(repeated, false, &is_rest, &needs_recursion)
             || recursion.reaches(vec![&**base], false, &|_| false, &needs_recursion)
         {
@@ -231,6 +231,19 @@ impl<'e> Recursion<'_, 'e> {
         matches!(self.target(e), Some(Target::Defined(_, called)) if ptr::eq(called, body))
     }
 
+    /// Returns `true` if `e` calls a parameter whose operator recurses through this definition, as in a sum over a tree.
+    /// Nested folds do not, because a node runs a copy of the definition for each operator.
+    fn reenters(&self, e: &Expr) -> bool {
+        let Some(Target::Parameter(passed)) = self.target(e) else {
+            return false;
+        };
+        passed.iter().any(|operator| {
+            matches!(*operator, Target::Defined(_, body)
+                if self.reaches(children(body), false, &|_| false, &|e| ptr::eq(e, body))
+                    && self.reaches(vec![body], false, &|_| false, &|e| self.calls(e, self.whole)))
+        })
+    }
+
     fn has_effect(&self, e: &Expr) -> bool {
         let target = self.target(e);
         target.iter().flat_map(Target::choices).any(|choice| {
@@ -306,7 +319,7 @@ impl<'e> Recursion<'_, 'e> {
     }
 
     /// Returns `true` if `test` holds for a node of `pending`, or of a definition that one of them can call. Leaves out
-    /// each subtree that `is_skipped`.
+    /// each subtree that `is_skipped`, and the operators that are passed for a parameter unless it `follows_parameters`.
     fn reaches(
         &self,
         mut pending: Vec<&'e Expr>,
