@@ -26,7 +26,9 @@ use crate::collections::table::PAYLOAD_BITS;
 use crate::model::deltas::ComponentChanges;
 use crate::model::system::Worker;
 use crate::search;
-use crate::store::checkpoint::{corrupt, write, BlockReader, DISTRIBUTED_MAGIC};
+use crate::store::checkpoint::{
+    corrupt, require_deadlock_setting, with_suffix, write, BlockReader, DISTRIBUTED_MAGIC,
+};
 use crate::store::visited::VisitedEntry;
 
 /// The kinds of blocks in a part. A block's last byte is an index into this list, and an empty block ends the part.
@@ -57,12 +59,6 @@ pub(super) fn is_manifest(file: &Path) -> bool {
     BlockReader::open(file)
         .and_then(|mut input| input.block())
         .is_ok_and(|block| block == DISTRIBUTED_MAGIC)
-}
-
-fn with_suffix(file: &Path, suffix: &str) -> PathBuf {
-    let mut name = file.as_os_str().to_owned();
-    name.push(suffix);
-    name.into()
 }
 
 fn part_path(file: &Path, stamp: u64, part: usize) -> PathBuf {
@@ -135,16 +131,7 @@ impl Manifest {
                 "the checkpoint belongs to another model or another configuration",
             ));
         }
-        if manifest.checks_deadlock != checks_deadlock {
-            let setting = if manifest.checks_deadlock {
-                "enabled"
-            } else {
-                "disabled"
-            };
-            let message =
-                format!("the checkpoint was written with deadlock checking {setting}: resume with the same setting");
-            return Err(io::Error::other(message));
-        }
+        require_deadlock_setting(manifest.checks_deadlock, checks_deadlock)?;
         Ok(manifest)
     }
 }

@@ -417,17 +417,7 @@ fn resume<S: System>(
         return Err(to_error(checkpoint::corrupt()));
     }
 
-    // Explored states are not checked again, so enabling the check now would miss the deadlocks among them.
-    if counts.deadlock != limits.deadlock {
-        let setting = if counts.deadlock {
-            "enabled"
-        } else {
-            "disabled"
-        };
-        let message =
-            format!("the checkpoint was written with deadlock checking {setting}: resume with the same setting");
-        return Err(to_error(io::Error::other(message)));
-    }
+    checkpoint::require_deadlock_setting(counts.deadlock, limits.deadlock).map_err(to_error)?;
     if let Some(monitor) = liveness {
         monitor.skip_past_checks(visited.len() - counts.excluded);
     }

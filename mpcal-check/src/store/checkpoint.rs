@@ -122,6 +122,24 @@ pub(crate) struct SearchCounters {
 /// 4. the number of visited states.
 type CheckpointHeader<'h, C> = (&'h str, C, [usize; 2], u64);
 
+pub(crate) fn with_suffix(file: &Path, suffix: &str) -> PathBuf {
+    let mut name = file.as_os_str().to_owned();
+    name.push(suffix);
+    name.into()
+}
+
+/// Fails unless a resumed search checks for deadlock exactly if the saved one did. Explored states are not checked
+/// again, so enabling the check now would miss the deadlocks among them.
+pub(crate) fn require_deadlock_setting(was_enabled: bool, is_enabled: bool) -> io::Result<()> {
+    if was_enabled == is_enabled {
+        return Ok(());
+    }
+    let setting = if was_enabled { "enabled" } else { "disabled" };
+    Err(io::Error::other(format!(
+        "the checkpoint was written with deadlock checking {setting}: resume with the same setting"
+    )))
+}
+
 /// Writes a checkpoint to `file`, replacing any earlier one atomically. `values` is the system's serialized mapping
 /// from ids to values. After an error, the earlier checkpoint is intact and no temporary file remains.
 pub(crate) fn save(
@@ -132,9 +150,7 @@ pub(crate) fn save(
     visited: &VisitedSet,
     graph: Option<GraphWriter<'_>>,
 ) -> io::Result<()> {
-    let mut name = file.as_os_str().to_owned();
-    name.push(".new");
-    let new = PathBuf::from(name);
+    let new = with_suffix(file, ".new");
     let written = write_file(File::create(&new)?, counts, values, levels, visited, graph);
     let saved = written.and_then(|()| std::fs::rename(&new, file));
     if saved.is_err() {
