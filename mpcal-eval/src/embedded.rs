@@ -216,12 +216,6 @@ impl Expressions {
     /// Returns the terms for which TLC may have had another result so far, in source order.
     #[must_use]
     pub fn differences(&self) -> Vec<(Location, Difference)> {
-        self.prototype
-            .run
-            .differences
-            .lock()
-            .iter()
-            .copied()
-            .collect()
+        self.prototype.run.differences()
     }
 }

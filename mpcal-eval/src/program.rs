@@ -580,13 +580,7 @@ impl Program {
     /// [`Dialect::Rust`].
     #[must_use]
     pub fn differences(&self) -> Vec<(Location, Difference)> {
-        self.prototype
-            .run
-            .differences
-            .lock()
-            .iter()
-            .copied()
-            .collect()
+        self.prototype.run.differences()
     }
 
     /// Returns a text that is the same for two programs only if their state vectors have the same layout.

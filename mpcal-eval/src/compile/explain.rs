@@ -52,15 +52,12 @@ fn entries(m: &Machine, function: ValueId) -> Vec<(ValueId, ValueId)> {
     if !function.is_function() {
         return Vec::new();
     }
-    let key = |at: usize| match m.store.shape(function) {
-        ValueId::SEQUENCE => ValueId::index(at + 1),
-        domain => m.store.item(domain, at),
-    };
+    let shape = m.store.shape(function);
     m.store
         .items(function)
         .iter()
         .enumerate()
-        .map(|(at, value)| (key(at), *value))
+        .map(|(at, value)| (m.store.key(shape, at), *value))
         .collect()
 }
 

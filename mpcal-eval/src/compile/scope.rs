@@ -411,38 +411,22 @@ impl<'s> Compiler<'s> {
             }
         }
         let cells = self.machine.cells.len() as u32;
-        if is_cyclic {
-            // A thunk may refer to a later one, so each must exist before the level of any is computed.
-            for (at, (id, definition)) in definitions
-                .iter()
-                .enumerate()
-                .filter(|(at, _)| is_thunk(*at))
-            {
-                self.make_thunk(
-                    first + at,
-                    *id,
-                    Scoped {
-                        term: &definition.body,
-                        scope,
-                    },
-                    Level::Constant,
-                );
-            }
-        }
-        for (at, (id, definition)) in definitions
+        let thunks = definitions
             .iter()
             .enumerate()
             .filter(|(at, _)| is_thunk(*at))
-        {
-            self.make_thunk(
-                first + at,
-                *id,
-                Scoped {
-                    term: &definition.body,
-                    scope,
-                },
-                uncached,
-            );
+            .map(|(at, (id, definition))| {
+                let term = &definition.body;
+                (first + at, *id, Scoped { term, scope })
+            });
+        if is_cyclic {
+            // A thunk may refer to a later one, so each must exist before the level of any is computed.
+            for (index, id, body) in thunks.clone() {
+                self.make_thunk(index, id, body, Level::Constant);
+            }
+        }
+        for (index, id, body) in thunks {
+            self.make_thunk(index, id, body, uncached);
         }
         if is_cyclic {
             let cells = Facts {

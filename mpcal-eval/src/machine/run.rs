@@ -117,6 +117,10 @@ impl Run {
         self.history.lock().as_ref()?.upgrade()
     }
 
+    pub(crate) fn differences(&self) -> Vec<(Location, Difference)> {
+        self.differences.lock().iter().copied().collect()
+    }
+
     pub(crate) fn is_in_library(&self, location: Location) -> bool {
         self.libraries
             .iter()
