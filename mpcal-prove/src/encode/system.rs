@@ -293,22 +293,18 @@ impl<'p> Encoder<'p> {
             .collect()
     }
 
-    fn is_temporal(&self, term: &Term, seen: &mut BTreeSet<u32>) -> bool {
+    fn is_temporal(&self, term: &Term) -> bool {
         use Builtin::{Always, Eventually, LeadsTo, StrongFairness, WeakFairness};
 
-        let mut is_found = matches!(
-            term.kind,
-            TermKind::Builtin(
-                Always | Eventually | LeadsTo | WeakFairness | StrongFairness,
-                _
+        reachable(&self.problem.spec.definitions, term).any(|part| {
+            matches!(
+                part.kind,
+                TermKind::Builtin(
+                    Always | Eventually | LeadsTo | WeakFairness | StrongFairness,
+                    _
+                )
             )
-        );
-        if let TermKind::Call(id, _) = term.kind {
-            is_found = seen.insert(id.0)
-                && self.is_temporal(&self.problem.spec.definitions[id.0 as usize].body, seen);
-        }
-        term.each_child(|child| is_found = is_found || self.is_temporal(child, seen));
-        is_found
+        })
     }
 
     /// Returns the conjuncts of the initial predicate, and the next-state relation. Fairness only removes behaviours.
@@ -337,7 +333,7 @@ impl<'p> Encoder<'p> {
                 if let TermKind::Builtin(Builtin::ActionOrStutter, operands) = &action.kind {
                     next.push((&operands[0], inner));
                 }
-            } else if !self.is_temporal(term, &mut BTreeSet::new()) {
+            } else if !self.is_temporal(term) {
                 initial.push((term, scope));
             }
         }
