@@ -7,8 +7,7 @@
 //! Reference: Das, Gupta and Motivala, *SWIM: Scalable weakly-consistent infection-style process group membership
 //! protocol* (2002).
 
-use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::num::NonZeroU32;
 use std::sync::Arc;
@@ -265,28 +264,8 @@ impl Runtime<SwimIdentity> for SwimEffects {
     }
 }
 
-/// A pending SWIM timer. Timers are ordered by deadline, and then by the order in which they were set.
-struct ScheduledTimer(Instant, u64, Timer<SwimIdentity>);
-
-impl PartialEq for ScheduledTimer {
-    fn eq(&self, other: &Self) -> bool {
-        (self.0, self.1) == (other.0, other.1)
-    }
-}
-
-impl Eq for ScheduledTimer {}
-
-impl PartialOrd for ScheduledTimer {
-    fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-impl Ord for ScheduledTimer {
-    fn cmp(&self, other: &Self) -> std::cmp::Ordering {
-        (self.0, self.1).cmp(&(other.0, other.1))
-    }
-}
+/// The pending SWIM timers, ordered by deadline, and then by the order in which they were set.
+type ScheduledTimers = BTreeMap<(Instant, u64), Timer<SwimIdentity>>;
 
 /// Runs the SWIM protocol on `socket`, and keeps the suspicions in `view` up to date.
 async fn run<K: Data>(socket: DatagramSocket, view: &View<K>, config: &SwimConfig) {
@@ -320,7 +299,7 @@ async fn run<K: Data>(socket: DatagramSocket, view: &View<K>, config: &SwimConfi
     protocol.suspect_to_down_after = config.suspicion;
     protocol.notify_down_members = true;
     let mut foca = Foca::new(process, protocol, StdRng::from_seed(seed), PostcardCodec);
-    let mut timers: BinaryHeap<Reverse<ScheduledTimer>> = BinaryHeap::new();
+    let mut timers = ScheduledTimers::new();
     let mut timer_count = 0;
     let mut announce_at = host::now();
     let mut buffer = vec![0; 2 * MAX_DATAGRAM];
@@ -359,14 +338,9 @@ async fn run<K: Data>(socket: DatagramSocket, view: &View<K>, config: &SwimConfi
             }
             view.publish();
         }
-        while let Some(Reverse(ScheduledTimer(at, ..))) = timers.peek() {
-            if *at > now {
-                break;
-            }
-            if let Some(Reverse(ScheduledTimer(_, _, timer))) = timers.pop() {
-                if let Err(error) = foca.handle_timer(timer, &mut effects) {
-                    tracing::debug!(%error, %address, "SWIM failed to handle a timer");
-                }
+        while let Some(due) = timers.first_entry().filter(|first| first.key().0 <= now) {
+            if let Err(error) = foca.handle_timer(due.remove(), &mut effects) {
+                tracing::debug!(%error, %address, "SWIM failed to handle a timer");
             }
         }
         apply_effects(
@@ -379,10 +353,8 @@ async fn run<K: Data>(socket: DatagramSocket, view: &View<K>, config: &SwimConfi
         )
         .await;
         let next = timers
-            .peek()
-            .map_or(announce_at, |Reverse(ScheduledTimer(at, ..))| {
-                (*at).min(announce_at)
-            });
+            .first_key_value()
+            .map_or(announce_at, |((at, _), _)| (*at).min(announce_at));
         tokio::select! {
             biased;
             () = host::sleep_until(next) => {}
@@ -407,7 +379,7 @@ async fn apply_effects<K: Data>(
     socket: &DatagramSocket,
     guard: &mut DatagramGuard,
     view: &View<K>,
-    timers: &mut BinaryHeap<Reverse<ScheduledTimer>>,
+    timers: &mut ScheduledTimers,
     timer_count: &mut u64,
 ) {
     for (address, is_up) in effects.changes {
@@ -420,11 +392,7 @@ async fn apply_effects<K: Data>(
     }
     for (after, timer) in effects.timers {
         *timer_count += 1;
-        timers.push(Reverse(ScheduledTimer(
-            host::now() + after,
-            *timer_count,
-            timer,
-        )));
+        timers.insert((host::now() + after, *timer_count), timer);
     }
     for (to, data) in effects.send {
         for datagram in guard.seal(data) {
