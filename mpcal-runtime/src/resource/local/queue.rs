@@ -108,12 +108,13 @@ impl QueueEntry {
 }
 
 /// A critical section's uncommitted receives from, and sends to, a queue.
+#[derive(Default)]
 pub(in crate::resource) struct QueueStaging {
     /// The number of messages that the section has received.
     taken: usize,
     /// The positions of those messages that were received selectively. The others are the queue's first messages.
     selected: Vec<usize>,
-    /// The sender id of the messages in `delivered`.
+    /// The sender id of the messages in `delivered`. The default, 0, is [`LOCAL_SENDER`].
     pub(in crate::resource) sender: u64,
     /// `true` if only the messages of `sender` count towards the capacity.
     is_per_sender: bool,
@@ -140,25 +141,6 @@ pub(in crate::resource) struct QueueStaging {
     /// The write-ahead log records that the critical section depends on. Its sent messages and its acknowledgements are
     /// held back from the outside world until these records are on disk.
     marks: FlushBarrier,
-}
-
-impl Default for QueueStaging {
-    fn default() -> Self {
-        Self {
-            taken: 0,
-            selected: Vec::new(),
-            sender: LOCAL_SENDER,
-            is_per_sender: false,
-            first_number: 0,
-            last_received: None,
-            seen_taken: None,
-            seen_end: false,
-            awaits: None,
-            delivered: StagedMessages::default(),
-            encoded: Vec::new(),
-            marks: FlushBarrier::default(),
-        }
-    }
 }
 
 impl QueueStaging {
