@@ -24,7 +24,6 @@
 
 mod source;
 
-use std::fmt;
 use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
@@ -68,7 +67,8 @@ pub struct Subject<R: MappingMacro, W: MappingMacro<Index = R::Index>, M: Fn() -
 }
 
 /// A conformance failure: an obligation that the resource under test violates.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{resource} violates `{obligation}`: {seen}")]
 pub struct Violation {
     /// The name of the resource under test.
     pub resource: &'static str,
@@ -78,18 +78,6 @@ pub struct Violation {
     /// A description of the incorrect behaviour that was observed.
     pub seen: String,
 }
-
-impl fmt::Display for Violation {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "{} violates `{}`: {}",
-            self.resource, self.obligation, self.seen
-        )
-    }
-}
-
-impl std::error::Error for Violation {}
 
 impl Violation {
     fn of(resource: &'static str, obligation: &'static str, seen: &str) -> Self {
