@@ -223,9 +223,9 @@ fn run(linked: Option<&Linked>) -> ExitCode {
     for directory in cli.include {
         config.include(directory);
     }
-    let exit = match cli.command {
-        Command::Check(c) => c.run(&config, cli.message_format),
-        Command::Watch(c) => c.run(&config, cli.message_format),
+    let result = match cli.command {
+        Command::Check(c) => Ok(c.run(&config, cli.message_format)),
+        Command::Watch(c) => Ok(c.run(&config, cli.message_format)),
         Command::Verify(c) => c.run(&config, linked, cli.message_format),
         #[cfg(feature = "prove")]
         Command::Prove(c) => c.run(&config, cli.message_format),
@@ -234,23 +234,26 @@ fn run(linked: Option<&Linked>) -> ExitCode {
         Command::Explore(c) => c.run(&config, cli.message_format),
         Command::Run(c) => c.run(&config, cli.message_format),
         Command::Trace(c) => c.run(&config, cli.message_format),
-        Command::Pluscal(c) => c.run(&config, cli.message_format),
-        Command::Tla(c) => c.run(&config, cli.message_format),
+        Command::Pluscal(c) => Ok(c.run(&config, cli.message_format)),
+        Command::Tla(c) => Ok(c.run(&config, cli.message_format)),
         Command::Rust(c) => c.run(&config, cli.message_format),
-        Command::Types(c) => c.run(&config, cli.message_format),
+        Command::Types(c) => Ok(c.run(&config, cli.message_format)),
         Command::Diff(c) => c.run(&config, cli.message_format),
-        Command::Fmt(c) => c.run(&config, cli.message_format),
-        Command::Convert(c) => c.run(&config, cli.message_format),
-        Command::Explain(c) => c.run(cli.message_format),
+        Command::Fmt(c) => Ok(c.run(&config, cli.message_format)),
+        Command::Convert(c) => Ok(c.run(&config, cli.message_format)),
+        Command::Explain(c) => Ok(c.run(cli.message_format)),
         Command::ExplainTrace(c) => c.run(&config, cli.message_format),
         Command::Tlc(c) => c.run(&config, cli.message_format),
         Command::AsTlc(c) => return c.run(&config),
-        Command::Init(c) => c.run(cli.message_format),
+        Command::Init(c) => Ok(c.run(cli.message_format)),
         #[cfg(feature = "lsp")]
-        Command::Lsp(c) => c.run(&config, cli.message_format),
-        Command::Completions(c) => c.run(cli.message_format),
-        Command::Man(c) => c.run(cli.message_format),
+        Command::Lsp(c) => Ok(c.run(&config, cli.message_format)),
+        Command::Completions(c) => Ok(c.run(cli.message_format)),
+        Command::Man(c) => Ok(c.run(cli.message_format)),
     };
+
+    // `Err` is the status of an error that the command has already reported.
+    let exit = result.unwrap_or_else(|exit| exit);
     ExitCode::from(files::conclude(exit, cli.message_format) as u8)
 }
 

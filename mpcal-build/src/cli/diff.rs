@@ -83,21 +83,19 @@ struct Verdict {
 }
 
 impl Diff {
-    pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
+    pub(super) fn run(self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
         let format = if self.json {
             MessageFormat::Json
         } else {
             format
         };
-        let verdict = match self.verdict(config, format) {
-            Ok(verdict) => verdict,
-            Err(exit) => return exit,
-        };
+        let verdict = self.verdict(config, format)?;
         let text = match format {
             MessageFormat::Human => verdict.text(),
             MessageFormat::Json => format!("{}\n", verdict.json()),
         };
-        print(&text, format).err().unwrap_or(if verdict.is_safe() {
+        print(&text, format)?;
+        Ok(if verdict.is_safe() {
             Exit::Success
         } else {
             Exit::Failure

@@ -31,24 +31,19 @@ pub(super) struct ExplainTrace {
 const MAX_BYTES: u64 = 1 << 30;
 
 impl ExplainTrace {
-    pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
+    pub(super) fn run(self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
         let mut output = Vec::new();
-        if let Err(error) = std::io::stdin().take(MAX_BYTES).read_to_end(&mut output) {
-            return report::error(
-                format,
-                Some(Path::new("standard input")),
-                &error.to_string(),
-                None,
-            );
-        }
+        let read = std::io::stdin().take(MAX_BYTES).read_to_end(&mut output);
+        read.map_err(|error| {
+            report::path_error(Path::new("standard input"), error.to_string()).report(format)
+        })?;
+
         let output = String::from_utf8_lossy(&output);
-        let exit = explain(&self.file, &output, config, format).and_then(|exit| {
-            self.html
-                .iter()
-                .try_for_each(|path| page::tlc::write(path, &self.file, &output, config, format))?;
-            Ok(exit)
-        });
-        exit.unwrap_or_else(|e| e)
+        let exit = explain(&self.file, &output, config, format)?;
+        if let Some(path) = &self.html {
+            page::tlc::write(path, &self.file, &output, config, format)?;
+        }
+        Ok(exit)
     }
 }
 

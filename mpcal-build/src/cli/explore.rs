@@ -52,8 +52,8 @@ pub(super) struct Explore {
 }
 
 impl Explore {
-    pub(super) fn run(&self, config: &Config, format: MessageFormat) -> Exit {
-        mpcal_compiler::with_stack(|| self.serve(config, format)).unwrap_or_else(|exit| exit)
+    pub(super) fn run(&self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
+        mpcal_compiler::with_stack(|| self.serve(config, format))
     }
 
     fn serve(&self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {

@@ -94,11 +94,7 @@ pub(super) struct Prove {
 }
 
 impl Prove {
-    pub(super) fn run(&self, config: &Config, format: MessageFormat) -> Exit {
-        self.prove(config, format).unwrap_or_else(|exit| exit)
-    }
-
-    fn prove(&self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
+    pub(super) fn run(&self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
         page::check_destination(self.html.as_deref(), format)?;
         files::add_outputs(&[&self.html], format)?;
         limits::handle_interrupts().map_err(|error| report::error(format, None, &error, None))?;

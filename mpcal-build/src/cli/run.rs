@@ -57,11 +57,7 @@ pub(super) struct Run {
 }
 
 impl Run {
-    pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
-        self.start(config, format).unwrap_or_else(|exit| exit)
-    }
-
-    fn start(self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
+    pub(super) fn run(self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
         // Report a mistake in the cluster file before the slow build.
         let file = self
             .cluster

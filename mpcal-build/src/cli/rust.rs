@@ -35,27 +35,22 @@ pub(super) struct Rust {
 }
 
 impl Rust {
-    pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
-        if let Err(exit) = super::files::add_outputs(&[&self.output], format) {
-            return exit;
-        }
+    pub(super) fn run(self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
+        super::files::add_outputs(&[&self.output], format)?;
 
         let mut config = config.clone();
         config.untyped(self.untyped);
         self.invariant.iter().for_each(|name| {
             config.invariant(name);
         });
-        let compilation = match report::compile(&config, &self.file, format, |c| {
+        let compilation = report::compile(&config, &self.file, format, |c| {
             c.rust_for_nodes().is_some()
-        }) {
-            Ok(compilation) => compilation,
-            Err(exit) => return exit,
-        };
+        })?;
         let text = compilation.rust().unwrap_or_default();
-        let written = match &self.output {
-            Some(path) => write(path, text, format),
-            None => print(text, format),
-        };
-        written.err().unwrap_or(Exit::Success)
+        match &self.output {
+            Some(path) => write(path, text, format)?,
+            None => print(text, format)?,
+        }
+        Ok(Exit::Success)
     }
 }

@@ -56,11 +56,7 @@ pub(super) struct Tlc {
 }
 
 impl Tlc {
-    pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
-        self.check(config, format).unwrap_or_else(|e| e)
-    }
-
-    fn check(&self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
+    pub(super) fn run(&self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
         let Some(name) = self.file.file_name().and_then(|n| n.to_str()) else {
             return Err(report::error(
                 format,

@@ -146,12 +146,12 @@ struct Show {
 }
 
 impl Trace {
-    pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
+    pub(super) fn run(self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
         match self.command {
-            Command::Check(check) => check.run(config, format).unwrap_or_else(|e| e),
-            Command::Tla(tla) => tla.run(config, format).unwrap_or_else(|e| e),
-            Command::Harvest(harvest) => harvest.run(format).unwrap_or_else(|e| e),
-            Command::Show(show) => show.run(format).unwrap_or_else(|e| e),
+            Command::Check(check) => check.run(config, format),
+            Command::Tla(tla) => tla.run(config, format),
+            Command::Harvest(harvest) => harvest.run(format),
+            Command::Show(show) => show.run(format),
         }
     }
 }

@@ -232,7 +232,7 @@ impl Verify {
         config: &Config,
         linked: Option<&Linked>,
         format: MessageFormat,
-    ) -> Exit {
+    ) -> Result<Exit, Exit> {
         let outputs = [
             &self.checkpoint,
             &self.dump,
@@ -241,9 +241,7 @@ impl Verify {
             &self.test,
             &self.graph,
         ];
-        if let Err(exit) = super::files::add_outputs(&outputs, format) {
-            return exit;
-        }
+        super::files::add_outputs(&outputs, format)?;
 
         if !self.compiled || linked.is_some() {
             limits::memory::guard(move |message| {
@@ -258,20 +256,14 @@ impl Verify {
             config.configuration.as_deref().unwrap_or(&self.file),
         ];
 
-        let (mut config, configuration) = match self.scenario.apply(&self.file, config, format) {
-            Ok(applied) => applied,
-            Err(exit) => return exit,
-        };
+        let (mut config, configuration) = self.scenario.apply(&self.file, config, format)?;
         config.scenario.has_endless_faults = self.simulate;
         let config = &config;
 
         if !self.compiled {
             return self.verify(config, None, format);
         }
-        let rust = match self.generate_rust(config, format) {
-            Ok(rust) => rust,
-            Err(exit) => return exit,
-        };
+        let rust = self.generate_rust(config, format)?;
         match linked {
             Some(linked) if linked.rust == rust => {
                 return self.verify(config, Some(linked), format)
@@ -280,7 +272,7 @@ impl Verify {
                 let message =
                     "the compiled code is outdated: the model has changed while it was being compiled, or the checkout has changed since this tool was installed";
                 let help = "try again; after an update of the checkout, run `cargo install --path mpcal-build` there";
-                return report::error(format, Some(&self.file), message, Some(help));
+                return Err(report::error(format, Some(&self.file), message, Some(help)));
             }
             None => {}
         }
@@ -291,7 +283,7 @@ impl Verify {
         let program = compiled::build(&rust, files, has_cluster, self.mpcal.as_deref(), format);
         program
             .and_then(|program| compiled::exec(&program))
-            .unwrap_or_else(|error| error.report(format))
+            .map_err(|error| error.report(format))
     }
 
     /// Returns the model's generated Rust for `--compiled`.
@@ -336,25 +328,24 @@ impl Verify {
 
     /// Runs the search, prints its report and writes the requested files. The steps are executed by `linked` if it is
     /// given, and by the interpreter otherwise.
-    fn verify(&self, config: &Config, linked: Option<&Linked>, format: MessageFormat) -> Exit {
+    fn verify(
+        &self,
+        config: &Config,
+        linked: Option<&Linked>,
+        format: MessageFormat,
+    ) -> Result<Exit, Exit> {
         let html = self
             .html
             .as_deref()
             .filter(|_| !self.cluster.is_secondary());
-        let prepared = self
-            .cluster
-            .prepare(self.checkpoint.as_deref().filter(|_| self.resume), format);
-        let prepared = prepared.and_then(|()| self.check_checkpoint(format));
-        if let Err(exit) = prepared.and_then(|()| page::check_destination(html, format)) {
-            return exit;
-        }
-        if let Err(error) = limits::handle_interrupts() {
-            return report::error(format, None, &error, None);
-        }
+        self.cluster
+            .prepare(self.checkpoint.as_deref().filter(|_| self.resume), format)?;
+        self.check_checkpoint(format)?;
+        page::check_destination(html, format)?;
+        limits::handle_interrupts().map_err(|error| report::error(format, None, &error, None))?;
 
         let run = search::Run::start(self, config, format);
         mpcal_compiler::with_stack(|| run.watch.observe(|| run.check(linked)))
-            .unwrap_or_else(|exit| exit)
     }
 
     fn presentation(&self) -> Presentation {

@@ -56,8 +56,8 @@ const HELP: &str =
     "enter the number of a step, `b` to go back, `s` to show the whole state, or `q` to quit\n";
 
 impl Walk {
-    pub(super) fn run(&self, config: &Config, format: MessageFormat) -> Exit {
-        mpcal_compiler::with_stack(|| self.walk(config, format)).unwrap_or_else(|exit| exit)
+    pub(super) fn run(&self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
+        mpcal_compiler::with_stack(|| self.walk(config, format))
     }
 
     fn walk(&self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
