@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
 
-use super::{report, route, Exit, MessageFormat};
+use super::{files, report, route, Exit, MessageFormat};
 use crate::Config;
 use mpcal_compiler::diagnostic::Severity;
 use mpcal_compiler::{has_plain_algorithm, mentions_mpcal_block, Compilation};
@@ -55,11 +55,7 @@ impl Check {
     }
 
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
-        self.files
-            .iter()
-            .filter_map(|file| self.check(file, config, format).err())
-            .max()
-            .unwrap_or(Exit::Success)
+        files::for_each(&self.files, |file| self.check(file, config, format))
     }
 
     fn check(&self, file: &Path, config: &Config, format: MessageFormat) -> Result<(), Exit> {

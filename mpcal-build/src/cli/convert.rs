@@ -1,11 +1,11 @@
 //! `mpcal-build convert`: rewrites the PlusCal algorithm of each file as an MPCal block.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use mpcal_compiler::Sources;
+use mpcal_compiler::convert;
 
-use super::files::{apply_update, FileUpdate, UpdateMode};
-use super::{report, Exit, MessageFormat};
+use super::files::{for_each, rewrite_module, UpdateMode};
+use super::{Exit, MessageFormat};
 use crate::Config;
 
 /// Rewrite a PlusCal algorithm as an MPCal block, in place.
@@ -32,42 +32,13 @@ pub(super) struct Convert {
 
 impl Convert {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
-        let failures = self
-            .files
-            .iter()
-            .filter_map(|file| self.convert_file(file, config, format).err());
-        failures.max().unwrap_or(Exit::Success)
-    }
-
-    fn convert_file(
-        &self,
-        path: &Path,
-        config: &Config,
-        format: MessageFormat,
-    ) -> Result<(), Exit> {
-        let sources = Sources::new(
-            config
-                .source(path)
-                .map_err(|e| report::file_error(format, &e))?,
-        );
-        let new = mpcal_compiler::convert(sources.model()).map_err(|problems| {
-            report::show(&sources, &problems, format);
-            Exit::Failure
-        })?;
         let mode = if self.stdout {
             UpdateMode::Show
         } else {
             UpdateMode::Replace
         };
-        apply_update(
-            &FileUpdate {
-                path,
-                old: sources.model(),
-                new: &new,
-                diff_label: "converted",
-            },
-            mode,
-            format,
-        )
+        for_each(&self.files, |file| {
+            rewrite_module(file, config, convert, "converted", mode, format)
+        })
     }
 }

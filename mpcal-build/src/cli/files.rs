@@ -7,7 +7,8 @@ use std::fs::{self, File, Metadata, OpenOptions};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use mpcal_compiler::Source;
+use mpcal_compiler::diagnostic::Diagnostic;
+use mpcal_compiler::{Compilation, Source, Sources};
 use similar::TextDiff;
 
 use super::{report, watch, Exit, MessageFormat};
@@ -47,13 +48,7 @@ impl Rewrite {
         format: MessageFormat,
         rewrite: impl Fn(&Path) -> Result<(), Exit>,
     ) -> Exit {
-        let all = || {
-            files
-                .iter()
-                .filter_map(|file| rewrite(file).err())
-                .max()
-                .unwrap_or(Exit::Success)
-        };
+        let all = || for_each(files, &rewrite);
         if self.watch {
             watch::on_each_save(files, config, format, all)
         } else {
@@ -68,6 +63,57 @@ impl Rewrite {
             _ => UpdateMode::Replace,
         }
     }
+}
+
+/// Calls `run` on each file, even after a failure, and returns the most severe exit status.
+pub(super) fn for_each(files: &[PathBuf], run: impl Fn(&Path) -> Result<(), Exit>) -> Exit {
+    let failures = files.iter().filter_map(|file| run(file).err());
+    failures.max().unwrap_or(Exit::Success)
+}
+
+/// Updates the module at `path` with the text that `rewrite` makes of it, or prints the diagnostics of `rewrite`.
+pub(super) fn rewrite_module(
+    path: &Path,
+    config: &Config,
+    rewrite: fn(&Source) -> Result<String, Vec<Diagnostic>>,
+    diff_label: &str,
+    mode: UpdateMode,
+    format: MessageFormat,
+) -> Result<(), Exit> {
+    let source = config
+        .source(path)
+        .map_err(|e| report::file_error(format, &e))?;
+    let sources = Sources::new(source);
+    let new = rewrite(sources.model()).map_err(|problems| {
+        report::show(&sources, &problems, format);
+        Exit::Failure
+    })?;
+
+    let update = FileUpdate {
+        path,
+        old: sources.model(),
+        new: &new,
+        diff_label,
+    };
+    apply_update(&update, mode, format)
+}
+
+/// Compiles the model at `path`, and updates its file with the text that `translation` returns.
+pub(super) fn translate_in_place(
+    path: &Path,
+    config: &Config,
+    translation: fn(&Compilation) -> Option<&str>,
+    mode: UpdateMode,
+    format: MessageFormat,
+) -> Result<(), Exit> {
+    let compilation = report::compile(config, path, format, |c| translation(c).is_some())?;
+    let update = FileUpdate {
+        path,
+        old: compilation.sources().model(),
+        new: translation(&compilation).ok_or(Exit::Failure)?,
+        diff_label: "translated",
+    };
+    apply_update(&update, mode, format)
 }
 
 /// The old and new contents of a file that a command rewrites.

@@ -1,11 +1,10 @@
 //! `mpcal-build fmt`: formats the MPCal block of each file.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use super::files::{apply_update, FileUpdate, Rewrite};
-use super::{report, Exit, MessageFormat};
+use super::files::{rewrite_module, Rewrite};
+use super::{Exit, MessageFormat};
 use crate::Config;
-use mpcal_compiler::Sources;
 
 /// Format the MPCal block of each file in place.
 ///
@@ -32,28 +31,17 @@ pub(super) struct Fmt {
 
 impl Fmt {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
+        let mode = self.rewrite.mode();
         self.rewrite
             .for_each_file(&self.files, config, format, |file| {
-                self.format_file(file, config, format)
+                rewrite_module(
+                    file,
+                    config,
+                    mpcal_compiler::format,
+                    "formatted",
+                    mode,
+                    format,
+                )
             })
-    }
-
-    fn format_file(&self, path: &Path, config: &Config, format: MessageFormat) -> Result<(), Exit> {
-        let sources = Sources::new(
-            config
-                .source(path)
-                .map_err(|e| report::file_error(format, &e))?,
-        );
-        let new = mpcal_compiler::format(sources.model()).map_err(|problems| {
-            report::show(&sources, &problems, format);
-            Exit::Failure
-        })?;
-        let text = FileUpdate {
-            path,
-            old: sources.model(),
-            new: &new,
-            diff_label: "formatted",
-        };
-        apply_update(&text, self.rewrite.mode(), format)
     }
 }

@@ -1,10 +1,12 @@
 //! `mpcal-build pluscal`: translates each model to plain PlusCal, in place.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
+
+use mpcal_compiler::Compilation;
 
 use super::crashes::CrashFlag;
-use super::files::{apply_update, FileUpdate, Rewrite};
-use super::{report, Exit, MessageFormat};
+use super::files::{translate_in_place, Rewrite};
+use super::{Exit, MessageFormat};
 use crate::Config;
 
 /// Translate models to plain PlusCal, in place.
@@ -38,26 +40,10 @@ pub(super) struct Pluscal {
 impl Pluscal {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
         let config = &self.crashes.apply(config);
+        let mode = self.rewrite.mode();
         self.rewrite
             .for_each_file(&self.files, config, format, |file| {
-                self.translate_file(file, config, format)
+                translate_in_place(file, config, Compilation::rewritten, mode, format)
             })
-    }
-
-    fn translate_file(
-        &self,
-        path: &Path,
-        config: &Config,
-        format: MessageFormat,
-    ) -> Result<(), Exit> {
-        let compilation = report::compile(config, path, format, |c| c.rewritten().is_some())?;
-        let new = compilation.rewritten().ok_or(Exit::Failure)?;
-        let text = FileUpdate {
-            path,
-            old: compilation.sources().model(),
-            new,
-            diff_label: "translated",
-        };
-        apply_update(&text, self.rewrite.mode(), format)
     }
 }

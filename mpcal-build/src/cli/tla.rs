@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use mpcal_compiler::Source;
+use mpcal_compiler::{Compilation, Source};
 
 use super::crashes::CrashFlag;
-use super::files::{apply_update, FileUpdate, Rewrite};
+use super::files::{apply_update, translate_in_place, FileUpdate, Rewrite};
 use super::{report, Exit, MessageFormat};
 use crate::build_script::{inputs, separate_path};
 use crate::Config;
@@ -85,17 +85,6 @@ impl Tla {
                 format,
             );
         }
-        let compilation = report::compile(config, path, format, |c| c.rewritten_tla().is_some())?;
-        let new = compilation.rewritten_tla().ok_or(Exit::Failure)?;
-        apply_update(
-            &FileUpdate {
-                path,
-                old: compilation.sources().model(),
-                new,
-                diff_label: "translated",
-            },
-            mode,
-            format,
-        )
+        translate_in_place(path, config, Compilation::rewritten_tla, mode, format)
     }
 }

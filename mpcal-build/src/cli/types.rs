@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use mpcal_compiler::Compilation;
 
-use super::files::print;
+use super::files::{for_each, print};
 use super::{report, Exit, MessageFormat};
 use crate::Config;
 
@@ -48,22 +48,14 @@ fn costs(compilation: &Compilation) -> String {
 
 impl Types {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
-        let print_types =
-            |f: &PathBuf| match report::compile(config, f, format, |c| c.typed().is_some()) {
-                Ok(compilation) => {
-                    let listing = compilation.types().unwrap_or_default() + &costs(&compilation);
-                    let shared_count = type_count(&compilation);
-                    if type_count(&compilation.with_specialized_operators(true)) > shared_count {
-                        report::note(format, MERGED_TYPES);
-                    }
-                    print(&listing, format).err().unwrap_or(Exit::Success)
-                }
-                Err(exit) => exit,
-            };
-        self.files
-            .iter()
-            .map(print_types)
-            .max()
-            .unwrap_or(Exit::Success)
+        for_each(&self.files, |file| {
+            let compilation = report::compile(config, file, format, |c| c.typed().is_some())?;
+            let listing = compilation.types().unwrap_or_default() + &costs(&compilation);
+            let shared_count = type_count(&compilation);
+            if type_count(&compilation.with_specialized_operators(true)) > shared_count {
+                report::note(format, MERGED_TYPES);
+            }
+            print(&listing, format)
+        })
     }
 }
