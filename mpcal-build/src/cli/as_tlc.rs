@@ -258,11 +258,8 @@ impl Run<'_> {
         let left = latest.lock().unwrap_or_else(PoisonError::into_inner).2;
         self.warn(compilation.sources(), &system.warnings());
         let outcome = Outcome {
-            system: &system,
-            compilation: &compilation,
             report: &report,
-            flags,
-            out,
+            traces: &printer,
         };
         let status = outcome.print_verdict();
         let files = self
@@ -560,7 +557,7 @@ impl Run<'_> {
 
     /// Writes every requested file, even if another one fails.
     fn write_files(&self, outcome: &Outcome<'_>) -> Result<(), Status> {
-        let traces = self.write_traces(outcome.system, &outcome.report.verdict);
+        let traces = self.write_traces(outcome.traces.system, &outcome.report.verdict);
         traces
             .and(self.write_exploration(outcome))
             .and(self.write_graph(outcome))
@@ -574,7 +571,7 @@ impl Run<'_> {
             state_count: outcome.report.distinct,
             expanded_count: u64::MAX,
         };
-        dump::graph(outcome.system, extent, path, *style)
+        dump::graph(outcome.traces.system, extent, path, *style)
             .map_err(|cause| self.fail_to_write(path, cause))?;
 
         let Some(snapshot) = self.flags.snapshot() else {

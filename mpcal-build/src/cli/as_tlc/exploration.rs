@@ -10,7 +10,7 @@ use mpcal_check::{ComponentValue, State, Verdict};
 use mpcal_values::Value;
 
 use super::flags::Flags;
-use super::verdict::Outcome;
+use super::verdict::{Outcome, TracePrinter};
 
 /// The prefix of the constants that stand for model values, whose own names the specification may use otherwise.
 const MODEL_VALUE: &str = "_model_";
@@ -37,13 +37,13 @@ pub(super) fn path(flags: &Flags) -> PathBuf {
 
 /// Returns the text of the file at `path`, or `None` if there is no counterexample.
 pub(super) fn module(outcome: &Outcome<'_>, path: &Path) -> Option<Result<String, String>> {
-    let Outcome {
+    let TracePrinter {
         system,
         compilation,
-        report,
         flags,
         ..
-    } = *outcome;
+    } = *outcome.traces;
+    let report = outcome.report;
     let without_alias = system.without_alias(report);
     let states = without_alias.as_deref().unwrap_or(report.verdict.states());
     if let Err(cause) = State::check_exportable(states) {

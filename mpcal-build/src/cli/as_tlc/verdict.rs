@@ -2,7 +2,7 @@
 
 use mpcal_check::{Failure, Phase, Progress, Report, Specification, State, Verdict};
 use mpcal_compiler::{Span, SpecCompilation};
-use mpcal_eval::spec::{Spec, Term, TermKind};
+use mpcal_eval::spec::{Location, Spec, Term, TermKind};
 
 use super::error_status;
 use super::flags::Flags;
@@ -11,11 +11,8 @@ use crate::cli::limits;
 
 /// A finished search, with everything that is needed to describe it.
 pub(super) struct Outcome<'o> {
-    pub(super) system: &'o Specification,
-    pub(super) compilation: &'o SpecCompilation,
     pub(super) report: &'o Report,
-    pub(super) flags: &'o Flags,
-    pub(super) out: &'o Printer,
+    pub(super) traces: &'o TracePrinter<'o>,
 }
 
 /// A printer of violations and their traces. It needs no report, so it also works during a search.
@@ -26,51 +23,37 @@ pub(super) struct TracePrinter<'o> {
     pub(super) out: &'o Printer,
 }
 
-impl<'o> Outcome<'o> {
-    fn traces(&self) -> TracePrinter<'o> {
-        let Self {
-            system,
-            compilation,
-            flags,
-            out,
-            ..
-        } = *self;
-        TracePrinter {
-            system,
-            compilation,
-            flags,
-            out,
-        }
-    }
-
+impl Outcome<'_> {
     /// Prints the verdict with its counterexample, and returns the exit code. This also checks the postconditions.
     pub(super) fn print_verdict(&self) -> Status {
         let status = match &self.report.verdict {
             Verdict::Holds => return self.conclude(),
             Verdict::Violated(failure, states) => {
-                self.traces().print_violation(failure.as_ref(), states)
+                self.traces.print_violation(failure.as_ref(), states)
             }
             Verdict::Unmet(name, states, back_to) => {
-                self.out.error(
+                self.traces.out.error(
                     Code::TemporalPropertyViolated,
                     &format!("Temporal property {name} was violated.\n"),
                 );
                 if !states.is_empty() {
-                    self.out.error(
+                    self.traces.out.error(
                         Code::Counterexample,
                         "The following behavior constitutes a counter-example:\n",
                     );
                 }
                 if let Some((back_to, (last, others))) = back_to.zip(states.split_last()) {
-                    self.traces().print_states(others);
-                    self.out
-                        .back_to_state(back_to + 1, &self.traces().action(last));
+                    self.traces.print_states(others);
+                    self.traces
+                        .out
+                        .back_to_state(back_to + 1, &self.traces.action(last));
                 } else if !states.is_empty() {
-                    self.traces().print_states(states);
-                    self.out
+                    self.traces.print_states(states);
+                    self.traces
+                        .out
                         .state(Code::Stuttering, states.len() + 1, "Stuttering");
                 }
-                if self.system.is_safety_property(name) && !self.report.is_by_walks {
+                if self.traces.system.is_safety_property(name) && !self.report.is_by_walks {
                     Status::Safety
                 } else {
                     Status::Liveness
@@ -85,30 +68,22 @@ impl<'o> Outcome<'o> {
 
     /// Returns `true` if the postconditions hold, and prints the first that fails otherwise.
     fn check_postconditions(&self) -> bool {
-        let Self {
-            system,
-            report,
-            out,
-            ..
-        } = *self;
-        let Err(failure) = system.check_postconditions(report) else {
+        let TracePrinter { system, out, .. } = *self.traces;
+        let Err(failure) = system.check_postconditions(self.report) else {
             return true;
         };
 
         let at = |name: &str| {
             let all = self
-                .traces()
+                .traces
                 .spec()
                 .into_iter()
                 .flat_map(|spec| spec.postconditions.iter().chain(&spec.possibilities));
             let body = all
                 .filter(|named| *named.name == *name)
-                .find_map(|named| self.traces().body(&named.term));
-            let span = body.map(|body| Span {
-                start: body.location.start,
-                end: body.location.end,
-            });
-            span.map(|span| format!(" at {}", location(self.compilation.sources(), span)))
+                .find_map(|named| self.traces.body(&named.term));
+            let sources = self.traces.compilation.sources();
+            body.map(|body| format!(" at {}", location(sources, span_of(body))))
                 .unwrap_or_default()
         };
         match &failure {
@@ -134,7 +109,8 @@ impl<'o> Outcome<'o> {
 
     /// Prints the verdict of a search that found no violation.
     fn conclude(&self) -> Status {
-        let Self { report, out, .. } = *self;
+        let report = self.report;
+        let out = self.traces.out;
         if report.is_out_of_memory() {
             out.error(
                 Code::OutOfMemory,
@@ -167,7 +143,7 @@ impl<'o> Outcome<'o> {
 
     /// Prints the final counts. `left` is the number of unexplored states.
     pub(super) fn print_statistics(&self, left: u64) {
-        let Self { out, flags, .. } = *self;
+        let TracePrinter { out, flags, .. } = *self.traces;
         let Report {
             generated,
             distinct,
@@ -325,10 +301,7 @@ impl<'o> TracePrinter<'o> {
             return String::new();
         };
 
-        let span = Span {
-            start: term.location.start,
-            end: term.location.end,
-        };
+        let span = span_of(term);
         let (module, [line, column, end_line, end_column]) =
             extent(self.compilation.sources(), span);
         format!(
@@ -408,10 +381,7 @@ impl<'o> TracePrinter<'o> {
             .iter()
             .find(|definition| *definition.name == *label)
             .map(|d| &d.body);
-        Some(body.map_or(span, |body| Span {
-            start: body.location.start,
-            end: body.location.end,
-        }))
+        Some(body.map_or(span, span_of))
     }
 
     fn heading(&self, label: &str) -> String {
@@ -436,4 +406,9 @@ pub(super) fn variables(state: &State, earlier: Option<&State>) -> String {
     changed
         .map(|variable| format!("{bullet}{variable}\n"))
         .collect()
+}
+
+fn span_of(term: &Term) -> Span {
+    let Location { start, end } = term.location;
+    Span { start, end }
 }
