@@ -38,6 +38,12 @@ fn registry() -> MutexGuard<'static, Registry> {
     REGISTRY.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// Returns `true` if `path` has the extension of a module, a configuration or a step log.
+pub(crate) fn is_source(path: &Path) -> bool {
+    path.extension()
+        .is_some_and(|extension| extension == "tla" || extension == "cfg" || extension == "steps")
+}
+
 /// Returns `true` if both paths name one regular file. Devices and pipes have no content to lose.
 fn is_same(one: &Path, other: &Path) -> bool {
     one.is_file() && other.is_file() && is_same_file(one, other).unwrap_or(false)
@@ -69,12 +75,7 @@ pub(crate) fn add_input(path: &Path) -> io::Result<()> {
 /// Registers the file of an output flag. Fails if it is an input or the file of another flag.
 pub(crate) fn add_output(path: &Path) -> io::Result<()> {
     // In `--dump *.tla`, the first model takes the place of the output, and is never read.
-    let is_source = path.extension().is_some_and(|extension| {
-        ["tla", "cfg", "steps"]
-            .iter()
-            .any(|source| extension == *source)
-    });
-    if is_source && path.exists() {
+    if is_source(path) && path.exists() {
         return Err(io::Error::other(
             "an output must not replace a model or a step log; name another file",
         ));

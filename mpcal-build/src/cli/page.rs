@@ -182,11 +182,7 @@ impl<'m> Page<'m> {
 pub(super) fn check_destination(path: Option<&Path>, format: MessageFormat) -> Result<(), Exit> {
     let Some(path) = path else { return Ok(()) };
     // In `trace show --html *.steps`, the first log takes the place of the page.
-    let is_input = path.extension().is_some_and(|extension| {
-        ["tla", "cfg", "steps"]
-            .iter()
-            .any(|input| extension == *input)
-    });
+    let is_input = crate::destinations::is_source(path);
     let (problem, help) = if is_input {
         (
             "the page must not replace a model or a step log",

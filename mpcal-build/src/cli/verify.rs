@@ -389,11 +389,7 @@ impl Verify {
 
     /// Returns the directory for spill files: that of the checkpoint, or else the current directory.
     fn spill_directory(&self) -> PathBuf {
-        let beside = self
-            .checkpoint
-            .as_ref()
-            .and_then(|file| file.parent())
-            .filter(|path| !path.as_os_str().is_empty());
+        let beside = self.checkpoint.as_deref().map(super::files::directory);
         beside.unwrap_or(Path::new(".")).to_owned()
     }
 

@@ -92,14 +92,7 @@ impl Servers {
     pub(super) async fn get(&mut self, key: &str) -> Result<()> {
         match self {
             Self::Raftkv(client) => client.get(key).await.map(drop).map_err(Into::into),
-            Self::Etcd(etcd) => {
-                let request = RangeRequest {
-                    key: key.to_owned().into(),
-                    ..RangeRequest::default()
-                };
-                let answer = timeout(etcd.timeout, etcd.members[etcd.current].range(request)).await;
-                etcd.check_response(answer)
-            }
+            Self::Etcd(etcd) => etcd.range(key, "").await,
         }
     }
 
@@ -119,17 +112,7 @@ impl Servers {
                 };
                 client.run(command).await.map(drop).map_err(Into::into)
             }
-            Self::Etcd(etcd) => {
-                let key = from.to_owned().into();
-                let range_end = to.to_owned().into();
-                let request = RangeRequest {
-                    key,
-                    range_end,
-                    ..RangeRequest::default()
-                };
-                let answer = timeout(etcd.timeout, etcd.members[etcd.current].range(request)).await;
-                etcd.check_response(answer)
-            }
+            Self::Etcd(etcd) => etcd.range(from, to).await,
         }
     }
 
@@ -180,6 +163,17 @@ impl Servers {
 }
 
 impl Etcd {
+    /// Reads the keys from `from` to before `to`, or only `from` if `to` is empty.
+    async fn range(&mut self, from: &str, to: &str) -> Result<()> {
+        let request = RangeRequest {
+            key: from.to_owned().into(),
+            range_end: to.to_owned().into(),
+            ..RangeRequest::default()
+        };
+        let answer = timeout(self.timeout, self.members[self.current].range(request)).await;
+        self.check_response(answer)
+    }
+
     /// Checks the `response` to an etcd request. After an error or a timeout, switches to the next server for later
     /// requests, and returns the error.
     fn check_response<T>(
