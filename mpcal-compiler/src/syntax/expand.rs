@@ -11,6 +11,7 @@ use crate::syntax::ast::{
     is_standard_statement, AssignmentTarget, Binding, Block, Expr, ExprKind, Initial, Macro, Name,
     PathSegment, Stmt, StmtKind, Unit,
 };
+use crate::syntax::label::{inner, inner_mut};
 
 /// A call of a macro, which expansion has replaced with the macro's body.
 #[derive(Clone, Debug)]
@@ -130,9 +131,10 @@ impl Expander<'_, '_> {
     }
 
     fn stmt(&mut self, stmt: &mut Stmt) {
-        match &mut stmt.kind {
-            StmtKind::Macro(name, _) if self.imported.contains(&name.text) => {}
-            StmtKind::Macro(name, args) => {
+        inner_mut(stmt).into_iter().for_each(|s| self.stmt(s));
+
+        if let StmtKind::Macro(name, args) = &mut stmt.kind {
+            if !self.imported.contains(&name.text) {
                 let name = name.clone();
                 let args = std::mem::take(args);
                 stmt.expands = self.macros.get(&name.text).map(|m| {
@@ -151,21 +153,6 @@ impl Expander<'_, '_> {
                 stmt.kind = self.expansion(&name, args);
                 move_label_inside(stmt);
             }
-            StmtKind::If(_, then, otherwise) => {
-                self.stmt(then);
-                if let Some(s) = otherwise {
-                    self.stmt(s);
-                }
-            }
-            StmtKind::While(_, s) | StmtKind::With(_, s) => self.stmt(s),
-            StmtKind::Either(list) | StmtKind::Block(list) => self.stmts(list),
-            StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) => {
-            }
-            StmtKind::Skip
-            | StmtKind::Return
-            | StmtKind::Goto(_)
-            | StmtKind::Call(..)
-            | StmtKind::Yield(_) => {}
         }
         move_label_to_loop(stmt);
     }
@@ -249,15 +236,10 @@ fn macro_uses(stmts: &[Stmt]) -> Vec<(Symbol, Span)> {
     let mut found = Vec::new();
     let mut todo: Vec<&Stmt> = stmts.iter().collect();
     while let Some(s) = todo.pop() {
-        match &s.kind {
-            StmtKind::Macro(name, _) => found.push((name.text, name.span)),
-            StmtKind::If(_, then, otherwise) => {
-                todo.extend(std::iter::once(&**then).chain(otherwise.as_deref()))
-            }
-            StmtKind::While(_, s) | StmtKind::With(_, s) => todo.push(s),
-            StmtKind::Either(list) | StmtKind::Block(list) => todo.extend(list),
-            _ => {}
+        if let StmtKind::Macro(name, _) = &s.kind {
+            found.push((name.text, name.span));
         }
+        todo.extend(inner(s));
     }
     found
 }
@@ -557,30 +539,27 @@ impl Substitution<'_> {
         self.rename_operator(e);
         let saved = self.map.clone();
         match &mut e.kind {
-            ExprKind::Filter(b, _) | ExprKind::Choose(b, _) => {
-                self.bindings(std::slice::from_mut(b))
+            ExprKind::Filter(b, body) | ExprKind::Choose(b, body) => {
+                self.bindings(std::slice::from_mut(b));
+                self.expr(body);
             }
-            ExprKind::Map(_, bindings)
-            | ExprKind::Function(bindings, _)
-            | ExprKind::Quantified(_, bindings, _) => {
+            ExprKind::Map(body, bindings)
+            | ExprKind::Function(bindings, body)
+            | ExprKind::Quantified(_, bindings, body) => {
                 self.bindings(bindings);
+                self.expr(body);
             }
-            ExprKind::Lambda(names, _) => names.iter_mut().for_each(|n| self.bind(n)),
+            ExprKind::Lambda(names, body) => {
+                names.iter_mut().for_each(|n| self.bind(n));
+                self.expr(body);
+            }
             ExprKind::Let(units, body) => {
                 self.let_units(units);
                 self.expr(body);
-                self.map = saved;
-                return;
             }
-            _ => {}
-        }
-        // Skip the binders' sets, which were substituted above, before their names were bound. A second pass would
-        // substitute inside the arguments.
-        let skip = binding_sets(&e.kind);
-        for (n, child) in children(&mut e.kind).into_iter().enumerate() {
-            if !skip.contains(&n) {
-                self.expr(child);
-            }
+            kind => children(kind)
+                .into_iter()
+                .for_each(|child| self.expr(child)),
         }
         self.map = saved;
     }
@@ -673,19 +652,5 @@ impl Substitution<'_> {
         for b in bindings {
             b.names.iter_mut().for_each(|n| self.bind(n));
         }
-    }
-}
-
-/// Returns the indices of the subexpressions that are the ranges of bound names, such as `S` in `\A x \in S : p`. The
-/// indices refer to the list that [`children`] returns.
-fn binding_sets(kind: &ExprKind) -> std::ops::Range<usize> {
-    match kind {
-        ExprKind::Filter(b, _) | ExprKind::Choose(b, _) => 0..usize::from(b.set.is_some()),
-        ExprKind::Map(_, bindings)
-        | ExprKind::Function(bindings, _)
-        | ExprKind::Quantified(_, bindings, _) => {
-            0..bindings.iter().filter(|b| b.set.is_some()).count()
-        }
-        _ => 0..0,
     }
 }

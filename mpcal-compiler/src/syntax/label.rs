@@ -96,6 +96,20 @@ pub(crate) fn inner(s: &Stmt) -> Vec<&Stmt> {
     }
 }
 
+/// Returns mutable references to the statements that are nested directly inside `s`.
+pub(crate) fn inner_mut(s: &mut Stmt) -> Vec<&mut Stmt> {
+    match &mut s.kind {
+        StmtKind::If(_, a, b) => std::iter::once(&mut **a).chain(b.as_deref_mut()).collect(),
+        StmtKind::While(_, s) | StmtKind::With(_, s) => vec![&mut **s],
+        StmtKind::Either(list) | StmtKind::Block(list) => list.iter_mut().collect(),
+        StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) => {
+            Vec::new()
+        }
+        StmtKind::Skip | StmtKind::Return | StmtKind::Goto(_) => Vec::new(),
+        StmtKind::Call(..) | StmtKind::Macro(..) | StmtKind::Yield(_) => Vec::new(),
+    }
+}
+
 /// Returns the labels in `body`, in source order.
 pub(crate) fn labels(body: &[Stmt]) -> Vec<&Label> {
     let mut found = Vec::new();

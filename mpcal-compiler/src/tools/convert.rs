@@ -15,7 +15,7 @@ use crate::base::symbol::Symbol;
 use crate::syntax::ast::{Block, Label, ProcessKind, Stmt, StmtKind};
 use crate::syntax::block::parse_with_replacements;
 use crate::syntax::header::{self, Dialect};
-use crate::syntax::label::{self, bodies, inner, labels, Labelling};
+use crate::syntax::label::{self, bodies, inner, inner_mut, labels, Labelling};
 use crate::syntax::lex::{lex, module_header, LexerOutput, LexerStop, TokenKind};
 use crate::syntax::options::AlgorithmOptions;
 use crate::syntax::region::{has_markers, PLUSCAL};
@@ -227,23 +227,7 @@ fn insert_labels(block: &mut Block, added: &BTreeMap<u32, Label>) {
         if !matches!(s.kind, StmtKind::Block(_)) {
             s.label = s.label.take().or_else(|| added.get(&s.span.start).cloned());
         }
-        match &mut s.kind {
-            StmtKind::If(_, then, otherwise) => {
-                todo.extend([&mut **then].into_iter().chain(otherwise.as_deref_mut()))
-            }
-            StmtKind::While(_, body) | StmtKind::With(_, body) => todo.push(body),
-            StmtKind::Either(list) | StmtKind::Block(list) => todo.extend(list),
-            StmtKind::Assign(_)
-            | StmtKind::Await(_)
-            | StmtKind::Print(_)
-            | StmtKind::Assert(_)
-            | StmtKind::Skip => {}
-            StmtKind::Return
-            | StmtKind::Goto(_)
-            | StmtKind::Call(..)
-            | StmtKind::Macro(..)
-            | StmtKind::Yield(_) => {}
-        }
+        todo.extend(inner_mut(s));
     }
 }
 

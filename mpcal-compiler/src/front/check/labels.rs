@@ -10,6 +10,7 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::ir::resolved::{Model, Stmt, StmtKind};
 use crate::syntax::ast::{self, Block};
+use crate::syntax::label::labels;
 
 pub(super) fn check(block: &Block, model: &Model, out: &mut Diagnostics) {
     for m in &block.macros {
@@ -107,30 +108,15 @@ fn no_labels(list: &[Stmt], why: &str, out: &mut Diagnostics) {
 }
 
 fn macro_labels(list: &[ast::Stmt], out: &mut Diagnostics) {
-    for s in list {
-        if let Some(label) = &s.label {
-            let name = &label.name;
-            out.push(
-                Diagnostic::error(
-                    "label-forbidden",
-                    name.span,
-                    format!("label `{}` is not allowed here", name.text),
-                )
-                .because("a macro is expanded inside one step"),
-            );
-        }
-        match &s.kind {
-            ast::StmtKind::If(_, a, b) => {
-                macro_labels(std::slice::from_ref(a), out);
-                if let Some(b) = b {
-                    macro_labels(std::slice::from_ref(b), out);
-                }
-            }
-            ast::StmtKind::While(_, b) | ast::StmtKind::With(_, b) => {
-                macro_labels(std::slice::from_ref(b), out)
-            }
-            ast::StmtKind::Either(list) | ast::StmtKind::Block(list) => macro_labels(list, out),
-            _ => {}
-        }
+    for label in labels(list) {
+        let name = &label.name;
+        out.push(
+            Diagnostic::error(
+                "label-forbidden",
+                name.span,
+                format!("label `{}` is not allowed here", name.text),
+            )
+            .because("a macro is expanded inside one step"),
+        );
     }
 }

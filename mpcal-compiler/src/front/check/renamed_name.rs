@@ -18,8 +18,8 @@ use crate::front::modules::program::{term, EntityId, EntityKind, Program};
 use crate::front::modules::{overrides, Input, Resolver, Site};
 use crate::ir::resolved::{Expr, ExprKind, OperatorId};
 use crate::ir::translated::{ItemKind, TranslatedItem};
-use crate::syntax::ast::{self, Initial, ProcessKind, StmtKind};
-use crate::syntax::File;
+use crate::syntax::ast::{self, Initial, StmtKind};
+use crate::syntax::{label, File};
 
 /// Checks the definitions of a model's module, and the statements of its block.
 pub(crate) fn warn_renamed_in_model(
@@ -39,14 +39,8 @@ pub(crate) fn warn_renamed_in_model(
         .archetypes
         .iter()
         .for_each(|archetype| add_expressions(&archetype.body, &mut written));
-    block
-        .procedures
-        .iter()
-        .for_each(|procedure| add_expressions(&procedure.body, &mut written));
-    for process in &block.processes {
-        if let ProcessKind::Plain(_, body) = &process.kind {
-            add_expressions(body, &mut written);
-        }
+    for body in label::bodies(block) {
+        add_expressions(body, &mut written);
     }
 
     // The translation renames the names in a statement consistently, so only its strings matter.

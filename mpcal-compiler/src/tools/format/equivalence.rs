@@ -2,6 +2,7 @@
 
 use crate::base::source::{Source, Span};
 use crate::syntax::ast::{Block, ProcessKind, Stmt, StmtKind};
+use crate::syntax::label::inner_mut;
 use crate::tools::format::span_insensitive::without_spans;
 
 /// Returns `true` if two blocks have the same syntax tree and the same comments, ignoring white space.
@@ -49,26 +50,11 @@ fn canonical_text(block: &Block) -> String {
 
 /// Adds braces to every nested body of `s` that has none, as the formatter does.
 fn add_braces(s: &mut Stmt) {
-    let bodies: Vec<&mut Box<Stmt>> = match &mut s.kind {
-        StmtKind::Block(list) => return list.iter_mut().for_each(add_braces),
-        StmtKind::Either(arms) => {
-            arms.iter_mut().for_each(brace_body);
-            return;
-        }
-        StmtKind::If(_, then, otherwise) => std::iter::once(then).chain(otherwise).collect(),
-        StmtKind::While(_, body) | StmtKind::With(_, body) => vec![body],
-        StmtKind::Assign(_)
-        | StmtKind::Await(_)
-        | StmtKind::Print(_)
-        | StmtKind::Assert(_)
-        | StmtKind::Skip => return,
-        StmtKind::Return
-        | StmtKind::Goto(_)
-        | StmtKind::Call(..)
-        | StmtKind::Macro(..)
-        | StmtKind::Yield(_) => return,
-    };
-    bodies.into_iter().for_each(|b| brace_body(b));
+    if let StmtKind::Block(list) = &mut s.kind {
+        list.iter_mut().for_each(add_braces);
+    } else {
+        inner_mut(s).into_iter().for_each(brace_body);
+    }
 }
 
 fn brace_body(body: &mut Stmt) {
