@@ -42,7 +42,7 @@ use crate::syntax::options::AlgorithmOptions;
 
 pub(crate) use overrides::warn_specialized_values;
 pub(crate) use properties::PropertyScope;
-pub(crate) use stmt::each_expr;
+pub(crate) use stmt::{each_expr, each_inside};
 
 use definitions::Occurrence;
 use globals::CapturedVariable;

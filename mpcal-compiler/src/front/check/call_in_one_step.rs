@@ -5,10 +5,11 @@
 
 use std::collections::BTreeSet;
 
-use super::eager_read::{expressions, mapped};
+use super::eager_read::mapped;
 use super::{bodies, inner};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
+use crate::front::resolve::each_expr;
 use crate::ir::contract::WriteEffect;
 use crate::ir::resolved::{Expr, ExprKind, Model, Stmt, StmtKind, Target, VariableId};
 
@@ -46,9 +47,7 @@ impl<'m> Lint<'m> {
             if s.label.is_some() {
                 started.clear();
             }
-            expressions(s)
-                .into_iter()
-                .for_each(|e| self.reads(e, &started));
+            each_expr(s, &mut |e| self.reads(e, &started));
             let nested = inner(s);
             if let StmtKind::Assign(targets) = &s.kind {
                 started.extend(targets.iter().filter_map(|(target, _)| match target {

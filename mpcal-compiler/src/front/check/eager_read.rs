@@ -9,16 +9,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{bodies, each_stmt};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators::Op;
+use crate::front::resolve::each_expr;
 use crate::ir::resolved::{
-    Argument, Expr, ExprKind, MappingMacroId, Model, PathStep, Stmt, StmtKind, Target, VariableId,
-    VariableKind,
+    Argument, Expr, ExprKind, MappingMacroId, Model, Stmt, StmtKind, VariableId, VariableKind,
 };
 
 pub(super) fn check(model: &Model, out: &mut Diagnostics) {
     let mapped = mapped(model);
     for (body, ..) in bodies(model) {
         each_stmt(body, &mut |s| {
-            for e in expressions(s) {
+            each_expr(s, &mut |e| {
                 walk(e, None, &mut |id, read, why| {
                     let effect = mapped.get(&id).into_iter().flatten().find_map(|m| {
                         let m = &model.mapping_macros[m.index()];
@@ -37,7 +37,7 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
                         .help("use the statement `if`, and read it inside"),
                     );
                 });
-            }
+            });
         });
     }
 }
@@ -132,52 +132,6 @@ fn has_elements(set: &Expr) -> bool {
     }
 }
 
-/// Returns the expressions of a statement, excluding those of nested statements.
-pub(super) fn expressions(s: &Stmt) -> Vec<&Expr> {
-    match &s.kind {
-        StmtKind::If(e, ..)
-        | StmtKind::While(e, _)
-        | StmtKind::With(_, _, e, _)
-        | StmtKind::Await(e) => vec![e],
-        StmtKind::Print(e) | StmtKind::Assert(e) | StmtKind::Yield(e) => vec![e],
-        StmtKind::Assign(list) => list
-            .iter()
-            .flat_map(|(t, e)| indices(t).into_iter().chain([e]))
-            .collect(),
-        StmtKind::Call(_, arguments) => arguments
-            .iter()
-            .filter_map(|a| {
-                if let Argument::Value(e) = a {
-                    Some(e)
-                } else {
-                    None
-                }
-            })
-            .collect(),
-        StmtKind::Either(_)
-        | StmtKind::Block(_)
-        | StmtKind::Skip
-        | StmtKind::Return
-        | StmtKind::Goto(..) => vec![],
-    }
-}
-
-fn indices(target: &Target) -> Vec<&Expr> {
-    match target {
-        Target::Variable(_, path) | Target::Part(_, path) | Target::Mapped(path) => path
-            .iter()
-            .filter_map(|s| {
-                if let PathStep::Index(e) = s {
-                    Some(e)
-                } else {
-                    None
-                }
-            })
-            .collect(),
-        Target::Write(_, indices) => indices.iter().collect(),
-    }
-}
-
 /// A callback that reports a read that short-circuit evaluation might skip. Its arguments are the variable, the
 /// expression that reads it, and a description of the construct that makes the read conditional.
 type ReadCallback<'f> = &'f mut dyn FnMut(VariableId, &Expr, &'static str);
@@ -188,35 +142,15 @@ type ReadCallback<'f> = &'f mut dyn FnMut(VariableId, &Expr, &'static str);
 fn walk(e: &Expr, condition: Option<&'static str>, report: ReadCallback<'_>) {
     let mut parts: Vec<(&Expr, Option<&'static str>)> = Vec::new();
     let conditional = |reason: &'static str| condition.or(Some(reason));
+    // Short-circuit evaluation always evaluates the first operand.
+    let after_first = |reason: &'static str| {
+        std::iter::once(condition).chain(std::iter::repeat(conditional(reason)))
+    };
     match &e.kind {
-        ExprKind::And(list) | ExprKind::Or(list) => {
-            let reason = if matches!(e.kind, ExprKind::And(_)) {
-                "after `/\\`"
-            } else {
-                "after `\\/`"
-            };
-            parts.extend(list.iter().enumerate().map(|(n, e)| {
-                (
-                    e,
-                    if n == 0 {
-                        condition
-                    } else {
-                        conditional(reason)
-                    },
-                )
-            }));
-        }
+        ExprKind::And(list) => parts.extend(list.iter().zip(after_first("after `/\\`"))),
+        ExprKind::Or(list) => parts.extend(list.iter().zip(after_first("after `\\/`"))),
         ExprKind::Builtin(op, list) if op.id == Op::Implies => {
-            parts.extend(list.iter().enumerate().map(|(n, e)| {
-                (
-                    e,
-                    if n == 0 {
-                        condition
-                    } else {
-                        conditional("after `=>`")
-                    },
-                )
-            }));
+            parts.extend(list.iter().zip(after_first("after `=>`")));
         }
         ExprKind::If(c, a, b) => {
             let reason = conditional("in a branch of `IF`");

@@ -281,19 +281,11 @@ impl ModelBuilder<'_, '_> {
 /// Calls `f` with the callee's index and the arguments of every `call` statement in `body`.
 fn each_call(body: &mut [Stmt], f: &mut dyn FnMut(usize, &mut Vec<Argument>)) {
     for s in body {
-        match &mut s.kind {
-            StmtKind::Call(callee, arguments) => f(callee.index(), arguments),
-            StmtKind::If(_, a, b) => {
-                each_call(a, f);
-                each_call(b, f);
-            }
-            StmtKind::While(_, body) | StmtKind::With(_, _, _, body) | StmtKind::Block(body) => {
-                each_call(body, f)
-            }
-            StmtKind::Either(arms) => arms.iter_mut().for_each(|a| each_call(a, f)),
-            StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) => {
-            }
-            StmtKind::Skip | StmtKind::Return | StmtKind::Goto(..) | StmtKind::Yield(_) => {}
+        if let StmtKind::Call(callee, arguments) = &mut s.kind {
+            f(callee.index(), arguments);
+        }
+        for list in stmt::inner_mut(&mut s.kind) {
+            each_call(list, f);
         }
     }
 }

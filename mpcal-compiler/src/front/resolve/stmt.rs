@@ -457,7 +457,7 @@ pub(super) fn variables_of(e: &Expr, used: &mut HashSet<VariableId>) {
 }
 
 /// Calls `f` on every statement, including nested statements.
-pub(super) fn each_inside<'s>(stmts: &'s [Stmt], f: &mut dyn FnMut(&'s Stmt)) {
+pub(crate) fn each_inside<'s>(stmts: &'s [Stmt], f: &mut dyn FnMut(&'s Stmt)) {
     for s in stmts {
         f(s);
         match &s.kind {

@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use super::Position;
 use crate::base::source::{Sources, Span};
 use crate::base::stack::with_stack;
-use crate::ir::resolved::{
-    Argument, Expr, ExprKind, Initial, Model, PathStep, Stmt, StmtKind, Target,
-};
+use crate::front::resolve::{each_expr, each_inside};
+use crate::ir::resolved::{Argument, Expr, ExprKind, Initial, Model, Stmt, StmtKind, Target};
 
 /// Returns a use in the model `after` that refers to another declaration than in the model `before` the rename.
 #[must_use]
@@ -106,55 +105,23 @@ impl<'m> Bindings<'m> {
         }
     }
 
-    fn target(&mut self, target: &Target, span: Span) {
-        match target {
-            Target::Variable(id, path) | Target::Part(id, path) => {
-                self.add(span, self.model.variable(*id).span);
-                self.path(path);
-            }
-            Target::Write(id, indices) => {
-                self.add(span, self.model.variable(*id).span);
-                indices.iter().for_each(|index| self.expr(index));
-            }
-            Target::Mapped(path) => self.path(path),
-        }
-    }
-
-    fn path(&mut self, path: &[PathStep]) {
-        for step in path {
-            if let PathStep::Index(index) = step {
-                self.expr(index);
-            }
-        }
-    }
-
     fn stmts(&mut self, list: &[Stmt]) {
-        for s in list {
-            match &s.kind {
-                StmtKind::Assign(assignments) => {
-                    for (target, value) in assignments {
-                        self.target(target, s.span);
-                        self.expr(value);
-                    }
-                }
-                StmtKind::If(condition, then, otherwise) => {
-                    self.expr(condition);
-                    self.stmts(then);
-                    self.stmts(otherwise);
-                }
-                StmtKind::While(e, body) | StmtKind::With(_, _, e, body) => {
-                    self.expr(e);
-                    self.stmts(body);
-                }
-                StmtKind::Either(branches) => branches.iter().for_each(|branch| self.stmts(branch)),
-                StmtKind::Block(body) => self.stmts(body),
-                StmtKind::Await(e)
-                | StmtKind::Print(e)
-                | StmtKind::Assert(e)
-                | StmtKind::Yield(e) => self.expr(e),
-                StmtKind::Call(_, arguments) => self.arguments(arguments),
-                StmtKind::Skip | StmtKind::Return | StmtKind::Goto(..) => {}
+        each_inside(list, &mut |s| {
+            if let StmtKind::Call(_, arguments) = &s.kind {
+                return self.arguments(arguments);
             }
+            if let StmtKind::Assign(assignments) = &s.kind {
+                for (target, _) in assignments {
+                    self.target(target, s.span);
+                }
+            }
+            each_expr(s, &mut |e| self.expr(e));
+        });
+    }
+
+    fn target(&mut self, target: &Target, span: Span) {
+        if let Target::Variable(id, _) | Target::Part(id, _) | Target::Write(id, _) = target {
+            self.add(span, self.model.variable(*id).span);
         }
     }
 }
