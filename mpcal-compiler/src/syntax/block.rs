@@ -15,7 +15,7 @@ use super::header::{self, Dialect};
 use super::lex::{LexerOutput, Token, TokenKind};
 use super::module::{definitions, with_argument};
 use super::p_syntax::{self, Replacement};
-use super::stmt::{arguments, body};
+use super::stmt::{arguments, body, initializer};
 use super::tokens::{name, symbol, wildcards, word, ParseContext, Res, Tokens};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Source, Span};
@@ -445,9 +445,7 @@ fn variables(i: Tokens<'_>) -> Res<'_, Vec<Variable>> {
 
 pub(super) fn variable(i: Tokens<'_>) -> Res<'_, Variable> {
     let (i, found) = name(i)?;
-    let value = preceded(symbol("="), expr).map(Initial::Value);
-    let element = preceded(symbol("\\in"), expr).map(Initial::Element);
-    let (i, initial) = opt(alt((value, element))).parse(i)?;
+    let (i, initial) = opt(initializer).parse(i)?;
     Ok((
         i,
         Variable {
@@ -501,11 +499,13 @@ fn mapping_macro(start: Tokens<'_>) -> Res<'_, MappingMacro> {
         (i, Vec::new())
     };
     let (i, _) = symbol("{")(i)?;
-    if i.is_word("write") {
-        return write_first(start, i, found, parameters);
-    }
-    let (i, read) = mapping_clause(i, &found, "read")?;
-    let (i, write) = mapping_clause(i, &found, "write")?;
+    let (i, (read, write)) = if i.is_word("write") {
+        write_first(i, &found)?
+    } else {
+        let (i, read) = mapping_clause(i, &found, "read")?;
+        let (i, write) = mapping_clause(i, &found, "write")?;
+        (i, (read, write))
+    };
     let (i, _) = symbol("}")(i)?;
     Ok((
         i,
@@ -555,16 +555,11 @@ fn mapping_clause<'a>(i: Tokens<'a>, name: &Name, which: &'static str) -> Res<'a
     Ok((semicolons(i), stmts))
 }
 
-/// Parses the rest of a mapping macro whose first clause is `write`, although `read` must come first. Reports an error
-/// that says the `read` clause is misplaced or missing. `found` is the name of the macro.
-fn write_first<'a>(
-    start: Tokens<'a>,
-    i: Tokens<'a>,
-    found: Name,
-    parameters: Vec<Parameter>,
-) -> Res<'a, MappingMacro> {
+/// Parses the clauses of the mapping macro `found`, whose first clause is `write` although `read` must come first.
+/// Reports that the `read` clause is misplaced or missing, and returns the bodies of `read` and `write`.
+fn write_first<'a>(i: Tokens<'a>, found: &Name) -> Res<'a, (Vec<Stmt>, Vec<Stmt>)> {
     let at = i.here();
-    let (i, write) = mapping_clause(i, &found, "write")?;
+    let (i, write) = mapping_clause(i, found, "write")?;
     if i.is_word("read") {
         i.cx.report(
             Diagnostic::error(
@@ -579,28 +574,13 @@ fn write_first<'a>(
             .help("write `read { … }` first, then `write { … }`"),
         );
     }
-    let (i, read) = mapping_clause(i, &found, "read")?;
-    let (i, _) = symbol("}")(i)?;
-    Ok((
-        i,
-        MappingMacro {
-            name: found,
-            parameters,
-            seam: None,
-            standard: None,
-            contract: contract_above(start),
-            read,
-            write,
-            whole: start.span_to(i),
-        },
-    ))
+    let (i, read) = mapping_clause(i, found, "read")?;
+    Ok((i, (read, write)))
 }
 
 fn process<'a>(start: Tokens<'a>, block: &mut Block) -> Res<'a, ()> {
     let (i, fairness) = fairness(start);
-    let value = preceded(symbol("="), expr).map(Initial::Value);
-    let element = preceded(symbol("\\in"), expr).map(Initial::Element);
-    let inner = (name, alt((value, element)));
+    let inner = (name, initializer);
     let (i, (found, selves)) =
         preceded(word("process"), delimited(symbol("("), inner, symbol(")"))).parse(i)?;
     let span = start.span_to(i);

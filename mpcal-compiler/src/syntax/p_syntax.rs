@@ -6,18 +6,18 @@
 use nom::branch::alt;
 use nom::combinator::opt;
 use nom::multi::separated_list0;
-use nom::sequence::{delimited, preceded};
+use nom::sequence::delimited;
 use nom::Parser;
 
 use super::block::{fairness, parameters, semicolons, uniprocess, variable};
 use super::expr::expr;
 use super::lex::{Token, TokenKind};
 use super::module::definitions;
-use super::stmt::{self, label, unlabelled, with_binding};
+use super::stmt::{self, initializer, label, nest_arms, unlabelled, with_binding};
 use super::tokens::{measure_height, name, nested, record_height, symbol, word, Res, Tokens};
 use crate::base::source::Span;
 use crate::syntax::ast::{
-    Block, Expr, Initial, Macro, Procedure, Process, ProcessKind, Stmt, StmtKind, Variable,
+    Block, Expr, Macro, Procedure, Process, ProcessKind, Stmt, StmtKind, Variable,
 };
 
 /// An edit of the source: a span, and the text to put in its place. An empty span inserts the text.
@@ -184,9 +184,7 @@ impl PSyntax {
     fn process<'a>(&mut self, start: Tokens<'a>) -> Res<'a, Process> {
         let (i, fairness) = fairness(start);
         let (i, _) = self.keyword(i, "process", "process (")?;
-        let value = preceded(symbol("="), expr).map(Initial::Value);
-        let element = preceded(symbol("\\in"), expr).map(Initial::Element);
-        let (i, (name, selves)) = (name, alt((value, element))).parse(i)?;
+        let (i, (name, selves)) = (name, initializer).parse(i)?;
         let span = start.span_to(i);
         self.insert_after(span, ")");
         let (i, locals) = variables(i)?;
@@ -265,10 +263,7 @@ impl PSyntax {
             "if" => self.if_chain(i),
             "while" => {
                 let (i, (condition, body)) = self.guarded(i, "while", "while", "do")?;
-                Ok((
-                    self.end(i, "while")?.0,
-                    StmtKind::While(condition, Box::new(body)),
-                ))
+                Ok((self.end(i, "while")?.0, StmtKind::While(condition, body)))
             }
             "either" => {
                 let (mut i, first) = self.branch(i, "either", "either {")?;
@@ -316,7 +311,7 @@ impl PSyntax {
         keyword: &'static str,
         braces: &'static str,
         opener: &'static str,
-    ) -> Res<'a, (Expr, Stmt)> {
+    ) -> Res<'a, (Expr, Box<Stmt>)> {
         let (start, span) = self.keyword(i, keyword, braces)?;
         let (i, condition) = expr(start)?;
         let needs_parentheses =
@@ -325,7 +320,7 @@ impl PSyntax {
             self.insert_after(span, " (");
         }
         let (i, body) = self.branch(i, opener, if needs_parentheses { ") {" } else { "{" })?;
-        Ok((i, (condition, body)))
+        Ok((i, (condition, Box::new(body))))
     }
 
     /// Parses an `if` statement. A chain of `elsif` is parsed in a loop, so it does not count as nesting.
@@ -352,19 +347,7 @@ impl PSyntax {
             (i, otherwise) = (rest, Some(Box::new(last)));
         }
         let (rest, _) = self.end(i, "if")?;
-        let statement =
-            arms.into_iter()
-                .rev()
-                .fold(otherwise, |otherwise, (from, (condition, then))| {
-                    let kind = StmtKind::If(condition, Box::new(then), otherwise);
-                    Some(Box::new(Stmt {
-                        label: None,
-                        kind,
-                        span: from.span_to(rest),
-                        expands: None,
-                    }))
-                });
-        statement.map_or_else(|| start.fail("if"), |statement| Ok((rest, statement.kind)))
+        nest_arms(start, arms, otherwise, rest)
     }
 }
 

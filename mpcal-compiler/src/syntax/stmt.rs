@@ -6,7 +6,7 @@ use nom::multi::{many1, separated_list0, separated_list1};
 use nom::sequence::{delimited, preceded};
 use nom::Parser;
 
-use super::block::cannot_be_statement;
+use super::block::{cannot_be_statement, semicolons};
 use super::brackets::access_path;
 use super::expr::expr;
 use super::lex::{Token, TokenKind};
@@ -16,7 +16,7 @@ use super::tokens::{
 use crate::base::diagnostic::Diagnostic;
 use crate::base::source::Span;
 use crate::syntax::ast::{
-    Argument, AssignmentTarget, Initial, Label, Name, Stmt, StmtKind, WithBinding,
+    Argument, AssignmentTarget, Expr, Initial, Label, Name, Stmt, StmtKind, WithBinding,
 };
 
 /// Parses a list of statements in braces: `{ s; s }`.
@@ -53,9 +53,7 @@ fn unclosed<'a, T>(i: Tokens<'a>, open: Span) -> Res<'a, T> {
 fn stmts(mut i: Tokens<'_>) -> Res<'_, Vec<Stmt>> {
     let mut list = Vec::new();
     loop {
-        while i.is_symbol(";") {
-            i = i.skip(1);
-        }
+        i = semicolons(i);
         if i.raw_first().is_none() || i.is_symbol("}") || cannot_be_statement(i) {
             return Ok((i, list));
         }
@@ -291,18 +289,27 @@ fn if_stmt(start: Tokens<'_>) -> Res<'_, StmtKind> {
         }
         i = rest;
     };
-    let statement =
-        arms.into_iter()
-            .rev()
-            .fold(otherwise, |otherwise, (from, (condition, then))| {
-                let kind = StmtKind::If(condition, then, otherwise);
-                Some(Box::new(Stmt {
-                    label: None,
-                    kind,
-                    span: from.span_to(rest),
-                    expands: None,
-                }))
-            });
+    nest_arms(start, arms, otherwise, rest)
+}
+
+/// Nests the arms of an `if`, each with its first token, as `if … else if … else`. The statement starts at `start` and
+/// ends before `rest`.
+pub(super) fn nest_arms<'a>(
+    start: Tokens<'a>,
+    arms: Vec<(Tokens<'a>, (Expr, Box<Stmt>))>,
+    otherwise: Option<Box<Stmt>>,
+    rest: Tokens<'a>,
+) -> Res<'a, StmtKind> {
+    let last_first = arms.into_iter().rev();
+    let statement = last_first.fold(otherwise, |otherwise, (from, (condition, then))| {
+        let kind = StmtKind::If(condition, then, otherwise);
+        Some(Box::new(Stmt {
+            label: None,
+            kind,
+            span: from.span_to(rest),
+            expands: None,
+        }))
+    });
     match statement {
         Some(statement) => Ok((rest, statement.kind)),
         None => start.fail("if"),
@@ -322,17 +329,15 @@ fn with(i: Tokens<'_>) -> Res<'_, StmtKind> {
 }
 
 pub(super) fn with_binding(i: Tokens<'_>) -> Res<'_, WithBinding> {
-    let (i, bound) = name(i)?;
+    let (i, (name, initial)) = (name, initializer).parse(i)?;
+    Ok((i, WithBinding { name, initial }))
+}
+
+/// Parses `= e` or `\in S`.
+pub(super) fn initializer(i: Tokens<'_>) -> Res<'_, Initial> {
     let value = preceded(symbol("="), expr).map(Initial::Value);
     let element = preceded(symbol("\\in"), expr).map(Initial::Element);
-    let (i, initial) = alt((value, element)).parse(i)?;
-    Ok((
-        i,
-        WithBinding {
-            name: bound,
-            initial,
-        },
-    ))
+    alt((value, element)).parse(i)
 }
 
 /// Returns `true` if an assignment comes next. Plain PlusCal allows MPCal keywords such as `yield` as variable names.
@@ -342,7 +347,7 @@ fn is_assignment(i: Tokens<'_>) -> bool {
         .is_ok_and(|(i, _)| i.is_symbol(":="))
 }
 
-fn assignment(start: Tokens<'_>) -> Res<'_, (AssignmentTarget, crate::syntax::ast::Expr)> {
+fn assignment(start: Tokens<'_>) -> Res<'_, (AssignmentTarget, Expr)> {
     let (i, target) = name(start)?;
     let (i, path) = access_path(i)?;
     let span = start.span_to(i);
