@@ -26,6 +26,14 @@ pub struct Span {
 }
 
 impl Span {
+    /// Returns the empty span at `position`.
+    pub(crate) fn empty_at(position: u32) -> Span {
+        Span {
+            start: position,
+            end: position,
+        }
+    }
+
     /// Returns the smallest span that contains both `self` and `other`.
     #[must_use]
     pub fn to(self, other: Span) -> Span {

@@ -610,13 +610,7 @@ impl<'a> ModelBuilder<'a, '_> {
         match argument {
             ast::Argument::Value(e) => Argument::Value(self.expr(e)),
             ast::Argument::Ref(name, indices) => {
-                let local = self
-                    .scope
-                    .iter()
-                    .rev()
-                    .find(|(n, _)| *n == name.text)
-                    .map(|(_, e)| *e);
-                let found = match local {
+                let found = match self.lookup(&name.text) {
                     Some(ScopeEntry::Variable(id)) => Some(id),
                     _ => self.globals.get(&name.text).copied(),
                 };

@@ -12,7 +12,7 @@ use crate::base::fresh_name::fresh_name;
 use crate::base::operators::{Op, Operator};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition, Model, OperatorId};
+use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, OperatorId};
 
 use free::{bound_by, FreeName};
 
@@ -133,6 +133,12 @@ impl<'m> AlphaRenamer<'m> {
         e
     }
 
+    fn rename_all(&mut self, names: &mut [BoundId]) {
+        for name in names {
+            *name = self.rename(*name);
+        }
+    }
+
     fn rename_in_place(&mut self, e: &mut Expr) {
         self.model.renumber(e);
         let span = e.span;
@@ -153,40 +159,19 @@ impl<'m> AlphaRenamer<'m> {
                 }
                 *b = self.renamed.get(b).copied().unwrap_or(*b);
             }
-            ExprKind::Filter(b, _) | ExprKind::Choose(b, _) => {
-                b.names = b
-                    .names
-                    .clone()
-                    .into_iter()
-                    .map(|n| self.rename(n))
-                    .collect();
-            }
+            ExprKind::Filter(b, _) | ExprKind::Choose(b, _) => self.rename_all(&mut b.names),
             ExprKind::Map(_, list)
             | ExprKind::Function(list, _)
             | ExprKind::Quantified(_, list, _) => {
                 for b in list {
-                    b.names = b
-                        .names
-                        .clone()
-                        .into_iter()
-                        .map(|n| self.rename(n))
-                        .collect();
+                    self.rename_all(&mut b.names);
                 }
             }
-            ExprKind::Lambda(names, _) => {
-                *names = names.clone().into_iter().map(|n| self.rename(n)).collect()
-            }
+            ExprKind::Lambda(names, _) => self.rename_all(names),
             ExprKind::Let(definitions, _) => {
-                for LetDefinition {
-                    bound, parameters, ..
-                } in definitions
-                {
-                    *bound = self.rename(*bound);
-                    *parameters = parameters
-                        .clone()
-                        .into_iter()
-                        .map(|n| self.rename(n))
-                        .collect();
+                for definition in definitions {
+                    definition.bound = self.rename(definition.bound);
+                    self.rename_all(&mut definition.parameters);
                 }
             }
             ExprKind::Except(_, updates) => {

@@ -174,10 +174,7 @@ impl Adder {
     fn label(&mut self, s: &mut Stmt) {
         while s.label.is_none() {
             self.count += 1;
-            let at = Span {
-                start: s.span.start,
-                end: s.span.start,
-            };
+            let at = Span::empty_at(s.span.start);
             let name = Name {
                 text: Symbol::from(format!("{}{}", self.root, self.count)),
                 span: at,

@@ -82,13 +82,7 @@ impl PSyntax {
     }
 
     fn insert_after(&mut self, span: Span, text: &'static str) {
-        self.replacements.push((
-            Span {
-                start: span.end,
-                end: span.end,
-            },
-            text,
-        ));
+        self.replacements.push((Span::empty_at(span.end), text));
     }
 
     fn algorithm<'a>(&mut self, mut i: Tokens<'a>, block: &mut Block) -> Res<'a, ()> {

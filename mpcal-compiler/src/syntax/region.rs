@@ -226,10 +226,7 @@ fn unique_marker(
             )
             .help(format!("add, inside a comment:\n{begin}\n{end}"));
             // The fix inserts the markers directly after the block, which is still inside the block's comment.
-            let after_block = Span {
-                start: block.end,
-                end: block.end,
-            };
+            let after_block = Span::empty_at(block.end);
             let is_new = !has_markers(source, region);
             out.push(if is_new {
                 missing.fix(after_block, format!("\n{begin}\n{end}\n"))

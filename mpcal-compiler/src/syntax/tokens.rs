@@ -195,10 +195,7 @@ impl<'a> Tokens<'a> {
         let taken = self.tokens.len() - rest.tokens.len();
         match taken.checked_sub(1).and_then(|last| self.tokens.get(last)) {
             Some(last) => self.here().to(last.span),
-            None => Span {
-                start: self.here().start,
-                end: self.here().start,
-            },
+            None => Span::empty_at(self.here().start),
         }
     }
 
@@ -236,7 +233,7 @@ impl<'a> Tokens<'a> {
         }
         let source = self.cx.source;
         let found = self.tokens.iter().find(|t| t.span.start == at);
-        let span = found.map_or(Span { start: at, end: at }, |t| t.span);
+        let span = found.map_or(Span::empty_at(at), |t| t.span);
         let what = found.map_or("end of file".to_owned(), |t| {
             format!("`{}`", source.slice(t.span))
         });

@@ -106,15 +106,11 @@ fn converted(source: &Source, out: &mut Diagnostics) -> Option<String> {
             .into_iter()
             .map(|(span, text)| (span, text.to_owned())),
     );
-    edits.extend(added.iter().map(|(at, label)| {
-        (
-            Span {
-                start: *at,
-                end: *at,
-            },
-            format!(" {}: ", label.name.text),
-        )
-    }));
+    edits.extend(
+        added
+            .iter()
+            .map(|(at, label)| (Span::empty_at(*at), format!(" {}: ", label.name.text))),
+    );
     edits.sort_by_key(|(span, _)| (span.start, span.end));
 
     // A shorter header may misalign a junction list that starts on its line, which the second attempt prevents.

@@ -22,7 +22,7 @@ pub(super) fn generated(spec: &Spec, sources: &Sources, added: &[usize]) -> Vec<
     finder.found
 }
 
-fn span(term: &Term) -> Span {
+pub(super) fn span(term: &Term) -> Span {
     Span {
         start: term.location.start,
         end: term.location.end,

@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use mpcal_eval::spec::{Behaviour, Builtin, Definition, NamedTerm, Spec, Term, TermKind};
 
 use super::added::{position, reaches};
+use super::branches::span;
 use crate::base::diagnostic::Diagnostics;
 use crate::base::source::{Source, Sources, Span};
 use crate::front::configuration::Configuration;
@@ -293,13 +294,6 @@ fn next_state_relation(formula: &Term) -> Option<&Term> {
         return None;
     };
     operands.first()
-}
-
-fn span(term: &Term) -> Span {
-    Span {
-        start: term.location.start,
-        end: term.location.end,
-    }
 }
 
 /// Returns `Op` for the name `Instance!Op`.

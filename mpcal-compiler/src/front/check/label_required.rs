@@ -90,7 +90,7 @@ fn required(s: &Stmt, why: &str, example: &str, context: &RemedyContext, out: &m
     } else {
         error
             .help(format!("write a label before it, e.g. `{example}: …`"))
-            .fix(Span { start: s.span.start, end: s.span.start }, format!("{new}: "))
+            .fix(Span::empty_at(s.span.start), format!("{new}: "))
     });
 }
 

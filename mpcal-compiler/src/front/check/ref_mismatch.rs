@@ -11,7 +11,7 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
     for process in &model.processes {
         let parameters = &model.archetypes[process.archetype.index()].parameters;
         for (argument, parameter) in process.arguments.iter().zip(parameters) {
-            check_argument(model, argument, *parameter, process.span, out);
+            check_argument(model, argument, *parameter, out);
         }
     }
     for (body, ..) in bodies(model) {
@@ -21,7 +21,7 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
                     .iter()
                     .zip(&model.procedures[id.index()].parameters)
                 {
-                    check_argument(model, argument, *parameter, s.span, out);
+                    check_argument(model, argument, *parameter, out);
                 }
             }
         });
@@ -32,7 +32,6 @@ fn check_argument(
     model: &Model,
     argument: &Argument,
     parameter: VariableId,
-    _at: Span,
     out: &mut Diagnostics,
 ) {
     let parameter = model.variable(parameter);

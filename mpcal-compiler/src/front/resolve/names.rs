@@ -190,13 +190,7 @@ impl<'a> ModelBuilder<'a, '_> {
         let is_here = diagnostic.primary.span.end <= self.source.model().end().end;
         let with_help = diagnostic.help(format!("add `{module}` to the `EXTENDS` of the module"));
         match self.last_extended.filter(|_| is_here) {
-            Some(last) => with_help.fix(
-                Span {
-                    start: last.end,
-                    end: last.end,
-                },
-                format!(", {module}"),
-            ),
+            Some(last) => with_help.fix(Span::empty_at(last.end), format!(", {module}")),
             None => with_help,
         }
     }

@@ -186,13 +186,7 @@ impl ModelBuilder<'_, '_> {
             }
             return Some((Target::Mapped(self.path(&place.path)), value));
         }
-        let found = self
-            .scope
-            .iter()
-            .rev()
-            .find(|(n, _)| *n == name.text)
-            .map(|(_, e)| *e);
-        let id = match found {
+        let id = match self.lookup(&name.text) {
             Some(ScopeEntry::Variable(id)) => id,
             Some(ScopeEntry::Shared(global)) => global?,
             Some(_) => {

@@ -123,10 +123,7 @@ impl DeclarationCollector<'_> {
         // A file without a module header is treated as a module with an empty name.
         let nameless = Name {
             text: Symbol::default(),
-            span: Span {
-                start: whole.start,
-                end: whole.start,
-            },
+            span: Span::empty_at(whole.start),
         };
         let name = module.name.as_ref().unwrap_or(&nameless);
         self.item(name, Kind::Module, whole, |cx, id| {
