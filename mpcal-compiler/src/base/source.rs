@@ -218,6 +218,15 @@ impl Source {
         start..end.max(start)
     }
 
+    /// Returns the line ending for text that is inserted into the file.
+    pub(crate) fn newline(&self) -> &'static str {
+        if self.text.contains("\r\n") {
+            "\r\n"
+        } else {
+            "\n"
+        }
+    }
+
     /// Returns the text of a span.
     #[must_use]
     pub fn slice(&self, span: Span) -> &str {

@@ -50,7 +50,7 @@ pub(crate) fn replace_region(
     out: &mut Diagnostics,
 ) -> Option<String> {
     let text = &source.text;
-    let newline = if text.contains("\r\n") { "\r\n" } else { "\n" };
+    let newline = source.newline();
     let body: String = translation
         .lines()
         .map(|l| format!("{l}{newline}"))

@@ -227,14 +227,6 @@ fn insert_labels(block: &mut Block, added: &BTreeMap<u32, Label>) {
     }
 }
 
-fn newline(source: &Source) -> &'static str {
-    if source.text.contains("\r\n") {
-        "\r\n"
-    } else {
-        "\n"
-    }
-}
-
 /// Returns the text of the file with `edits` applied, which must be sorted.
 ///
 /// If `keeps_columns` is `true`, the code that follows an edit on its line moves to a new line and keeps its column, so
@@ -262,7 +254,11 @@ fn edited(
         if let Some(token) = next.filter(|token| keeps_columns && is_kept(token.span.start)) {
             let gap = &source.text[copied..source.range(token.span).start];
             if !gap.contains('\n') {
-                text.extend([gap, newline(source), &" ".repeat(token.column as usize - 1)]);
+                text.extend([
+                    gap,
+                    source.newline(),
+                    &" ".repeat(token.column as usize - 1),
+                ]);
                 copied += gap.len();
             }
         }
@@ -281,7 +277,7 @@ fn with_markers(source: &Source, block: Span, original: Dialect) -> String {
         .strip_prefix(';')
         .filter(|_| original == Dialect::PSyntax)
         .unwrap_or(after);
-    let newline = newline(source);
+    let newline = source.newline();
     let rest = after.trim_start_matches([' ', '\t']);
     let rest = rest.strip_prefix(newline).unwrap_or(rest);
     [before, "", PLUSCAL.begin, PLUSCAL.end, rest].join(newline)

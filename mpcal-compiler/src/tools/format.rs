@@ -84,11 +84,7 @@ pub fn format(source: &Source) -> Result<String, Vec<Diagnostic>> {
             .help("this is a bug in mpcal-build; please report it with the model; the file was not changed");
             return Err(vec![error]);
         }
-        let newline = if source.text.contains("\r\n") {
-            "\r\n"
-        } else {
-            "\n"
-        };
+        let newline = source.newline();
         let range = source.range(block.span);
         let before = &source.text[..range.start];
         let after = &source.text[range.end..];
