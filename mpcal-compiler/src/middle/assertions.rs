@@ -448,7 +448,7 @@ impl AssertionBuilder<'_> {
         let mut variables = HashSet::new();
         let mut reads_pc = false;
         let self_name = binder.as_ref().map(|(name, _)| *name);
-        replace(&mut holds, &mut |e| match self.local_access(e, self_name) {
+        holds.rewrite(&mut |e| match self.local_access(e, self_name) {
             Some(Observation::OfProcess(_, variable)) => {
                 variables.insert(variable);
                 Some(ExprKind::Variable(variable))
@@ -524,15 +524,6 @@ impl AssertionBuilder<'_> {
             variables,
             reads_pc,
         }
-    }
-}
-
-/// Rewrites `e` from the top down. If the callback `by` returns a replacement for a node, the node is replaced.
-/// Otherwise the node's children are rewritten in the same way.
-fn replace(e: &mut Expr, by: &mut dyn FnMut(&Expr) -> Option<ExprKind>) {
-    match by(e) {
-        Some(kind) => e.kind = kind,
-        None => e.each_child_mut(&mut |child| replace(child, by)),
     }
 }
 

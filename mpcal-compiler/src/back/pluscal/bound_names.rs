@@ -9,6 +9,7 @@ use std::rc::Rc;
 
 use super::expr::ExprText;
 use super::lower::LoweredAlgorithm;
+use super::section::count_uses;
 use crate::ir::alpha_rename::free::bound_by;
 use crate::ir::normal::{Block, Section, Step};
 use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, Initial, LetDefinition};
@@ -17,14 +18,13 @@ use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, Initial, LetDefiniti
 pub(super) fn rename(lowered: &mut LoweredAlgorithm) {
     let mut renamed = HashMap::new();
     let mut rename_clashes = |lowered: &LoweredAlgorithm, e: &Expr, at: usize| {
-        e.any(&mut |e| {
+        e.each(&mut |e| {
             for b in bound_by(e) {
                 let name = &lowered.model.bound(b).name;
                 if lowered.is_taken(name, at) && !renamed.contains_key(&b) {
                     renamed.insert(b, lowered.bound_name(name, &HashSet::new(), usize::MAX));
                 }
             }
-            false
         });
     };
     initializers(lowered).for_each(|e| rename_clashes(lowered, e, 0));
@@ -80,15 +80,7 @@ fn initializers(lowered: &LoweredAlgorithm) -> impl Iterator<Item = &Expr> {
 
 /// Returns the values of the compiler's bindings in `block` that are used once, and may thus be printed at that use.
 fn inlinable_values(block: &Block) -> HashMap<BoundId, &Expr> {
-    let mut use_counts: HashMap<BoundId, usize> = HashMap::new();
-    block.each_expr(&mut |e| {
-        e.any(&mut |e| {
-            if let ExprKind::Bound(bound) = e.kind {
-                *use_counts.entry(bound).or_default() += 1;
-            }
-            false
-        });
-    });
+    let use_counts = count_uses(block);
     let mut values = HashMap::new();
     block.each_step(&mut |step| match step {
         Step::Let {
@@ -140,12 +132,11 @@ impl<'l> ShadowRenamer<'l> {
 
     /// Adds the names that are bound inside `e` to `names`.
     fn collect_names(&self, e: &Expr, names: &mut HashSet<String>) {
-        e.any(&mut |e| {
+        e.each(&mut |e| {
             names.extend(bound_by(e).into_iter().map(|b| self.text(b).to_string()));
             if let Some(value) = self.inlined(e) {
                 self.collect_names(value, names);
             }
-            false
         });
     }
 

@@ -12,7 +12,7 @@ use super::lower::{LoweredAlgorithm, LoweredProcess};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Section, Step};
-use crate::ir::resolved::{Expr, ExprKind, Initial, Variable, VariableId};
+use crate::ir::resolved::{Initial, Variable, VariableId};
 
 /// Returns, for each process, the local variables that must become global so that procedures can access them. The
 /// result is in the order of `lowered.processes`.
@@ -178,9 +178,7 @@ fn add_dependencies(
     else {
         return;
     };
-    let mut found = HashSet::new();
-    collect_variables(e, &mut found);
-    for v in found {
+    for v in e.variables() {
         if locals.contains(&v) && hoisted.insert(v) {
             add_dependencies(lowered, v, locals, hoisted);
         }
@@ -190,20 +188,11 @@ fn add_dependencies(
 /// Adds every variable that `sections` read or assign to `used`.
 fn collect_used_variables(sections: &[Section], used: &mut HashSet<VariableId>) {
     for section in sections {
-        section.block.each_expr(&mut |e| collect_variables(e, used));
+        section.block.each_expr(&mut |e| used.extend(e.variables()));
         section.block.each_step(&mut |s| {
             if let Step::Assign { variable, .. } = s {
                 used.insert(*variable);
             }
         });
     }
-}
-
-fn collect_variables(e: &Expr, found: &mut HashSet<VariableId>) {
-    e.any(&mut |e| {
-        if let ExprKind::Variable(v) = e.kind {
-            found.insert(v);
-        }
-        false
-    });
 }

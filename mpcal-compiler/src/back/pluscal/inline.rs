@@ -62,14 +62,7 @@ impl Stager<'_> {
         if author {
             return None;
         }
-        let uses = |e: &Expr| {
-            let mut count = 0;
-            e.any(&mut |e| {
-                count += usize::from(matches!(e.kind, ExprKind::Bound(b) if b == bound));
-                false
-            });
-            count
-        };
+        let uses = |e: &Expr| e.count(&|e| matches!(e.kind, ExprKind::Bound(b) if b == bound));
         let all_uses = self.use_counts.get(&bound).copied().unwrap_or_default();
         let mut total = 0;
         let mut changed = false;
@@ -115,13 +108,10 @@ impl Stager<'_> {
 /// Returns the variables that `value` mentions, directly or through bound names that were inlined.
 fn mentioned_variables(env: &StagingEnv, value: &Expr) -> Vec<VariableId> {
     let mut found = Vec::new();
-    value.any(&mut |e| {
-        match e.kind {
-            ExprKind::Variable(v) => found.push(v),
-            ExprKind::Bound(b) => found.extend(env.names.inlined.get(&b).into_iter().flatten()),
-            _ => {}
-        }
-        false
+    value.each(&mut |e| match e.kind {
+        ExprKind::Variable(v) => found.push(v),
+        ExprKind::Bound(b) => found.extend(env.names.inlined.get(&b).into_iter().flatten()),
+        _ => {}
     });
     found
 }

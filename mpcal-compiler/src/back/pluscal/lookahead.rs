@@ -105,10 +105,7 @@ pub(super) fn next_step_overwrites(next: Option<&Step>, variable: VariableId) ->
     };
     let mut count = usize::from(!path.is_empty());
     step.each_expr(&mut |e| {
-        e.any(&mut |e| {
-            count += usize::from(matches!(e.kind, ExprKind::Variable(v) if v == variable));
-            false
-        });
+        count += e.count(&|e| matches!(e.kind, ExprKind::Variable(v) if v == variable));
     });
     *v == variable && count <= 1
 }

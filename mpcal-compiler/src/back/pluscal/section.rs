@@ -159,14 +159,13 @@ fn stager<'l>(
 }
 
 /// Counts the uses of each bound name in a block.
-fn count_uses(block: &Block) -> HashMap<BoundId, usize> {
+pub(super) fn count_uses(block: &Block) -> HashMap<BoundId, usize> {
     let mut found = HashMap::new();
     block.each_expr(&mut |e| {
-        e.any(&mut |e| {
+        e.each(&mut |e| {
             if let ExprKind::Bound(b) = e.kind {
                 *found.entry(b).or_default() += 1;
             }
-            false
         });
     });
     found
@@ -217,13 +216,12 @@ fn binder_names(lowered: &LoweredAlgorithm, names: &Spellings, block: &Block) ->
     };
     let mut found = HashSet::new();
     block.each_expr(&mut |e| {
-        e.any(&mut |e| {
+        e.each(&mut |e| {
             found.extend(
                 bound_by(e)
                     .into_iter()
                     .map(|b| printer.bound(b).text.to_string()),
             );
-            false
         });
     });
     found

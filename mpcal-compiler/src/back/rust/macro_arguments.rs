@@ -457,8 +457,5 @@ fn adapts_to_its_use(e: &Expr) -> bool {
 
 /// Replaces the subexpressions of `e` that pass `test` by the name `bound`.
 pub(super) fn replace(e: &mut Expr, test: &dyn Fn(&Expr) -> bool, bound: BoundId) {
-    if test(e) {
-        e.kind = ExprKind::Bound(bound);
-    }
-    e.each_child_mut(&mut |child| replace(child, test, bound));
+    e.rewrite(&mut |e| test(e).then_some(ExprKind::Bound(bound)));
 }

@@ -367,11 +367,10 @@ fn subjects_of(body: &Fragment) -> Vec<Scrutinee> {
     let mut found = Vec::new();
     let mut seen = HashSet::new();
     body.block.each_expr(&mut |e| {
-        e.any(&mut |e| {
+        e.each(&mut |e| {
             if !matches!(e.kind, ExprKind::CallBound(..)) && seen.insert(FreeName::of(e)) {
                 found.extend(Scrutinee::of(e));
             }
-            false
         });
     });
     found

@@ -112,13 +112,12 @@ impl Emitter<'_> {
                 .is_some()
         });
         block.each_expr(&mut |e| {
-            e.any(&mut |e| {
+            e.each(&mut |e| {
                 binders.extend(
                     bound_by(e)
                         .into_iter()
                         .map(|b| self.names.value(&self.model.bound(b).name)),
                 );
-                false
             });
         });
         Function {

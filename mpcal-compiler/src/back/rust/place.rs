@@ -248,10 +248,9 @@ impl Emitter<'_> {
         } = place;
         let mut uses = 0;
         let mut is_nested = false;
-        update.value.any(&mut |e| {
+        update.value.each(&mut |e| {
             uses += usize::from(matches!(e.kind, ExprKind::Bound(b) if b == update.at));
             is_nested |= matches!(e.kind, ExprKind::Except(..));
-            false
         });
         // Save the old value in a local to avoid repeating a lookup, or because a nested `EXCEPT` shadows the copy
         // being updated.

@@ -22,11 +22,10 @@ fn process_id_name(model: &Model, names: &RustNames) -> String {
         .collect();
     used.extend(names.parameters.values().map(|p| p.field.clone()));
     let mut collect = |e: &Expr| {
-        e.any(&mut |e| {
+        e.each(&mut |e| {
             if let ExprKind::Bound(b) = e.kind {
                 used.insert(names.value(&model.bound(b).name));
             }
-            false
         });
     };
     let local = model

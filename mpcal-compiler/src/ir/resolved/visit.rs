@@ -1,6 +1,8 @@
 //! Traversals of resolved expressions.
 
-use super::{Expr, ExprKind, PathStep};
+use std::collections::BTreeSet;
+
+use super::{Expr, ExprKind, PathStep, VariableId};
 
 impl Expr {
     /// Calls `f` on every direct subexpression, in evaluation order.
@@ -147,6 +149,30 @@ impl Expr {
         }
         let mut found = false;
         self.each_child(&mut |e| found = found || e.any(test));
+        found
+    }
+
+    /// Calls `f` on this expression and on all subexpressions, in pre-order.
+    pub(crate) fn each<'e>(&'e self, f: &mut dyn FnMut(&'e Expr)) {
+        f(self);
+        self.each_child(&mut |child| child.each(f));
+    }
+
+    /// Returns the number of subexpressions that satisfy `test`, including this expression itself.
+    pub(crate) fn count(&self, test: &dyn Fn(&Expr) -> bool) -> usize {
+        let mut count = 0;
+        self.each(&mut |e| count += usize::from(test(e)));
+        count
+    }
+
+    /// Returns the variables that this expression names, without those that it reads only through an operator.
+    pub(crate) fn variables(&self) -> BTreeSet<VariableId> {
+        let mut found = BTreeSet::new();
+        self.each(&mut |e| {
+            if let ExprKind::Variable(variable) = e.kind {
+                found.insert(variable);
+            }
+        });
         found
     }
 }

@@ -123,10 +123,7 @@ fn replace(model: &mut Model, normal: &mut Normal, name: &str, by: OperatorId) {
 }
 
 fn call(e: &mut Expr, name: &str, by: OperatorId) {
-    if is_named(e, name) {
-        e.kind = ExprKind::Call(by, Vec::new());
-    }
-    e.each_child_mut(&mut |child| call(child, name, by));
+    e.rewrite(&mut |e| is_named(e, name).then(|| ExprKind::Call(by, Vec::new())));
 }
 
 /// Adds the program counter `pc` to the model as a global variable. Each critical section then ends by storing the next

@@ -193,8 +193,9 @@ impl Folder<'_, '_> {
             });
             (parameter.argument == argument).then_some(parameter.bound)
         };
+        let mut replacement = |e: &Expr| parameter_for(e).map(ExprKind::Bound);
         for step in steps.iter_mut() {
-            step.each_mut(&mut |step| step.each_expr_mut(&mut |e| replace(e, &mut parameter_for)));
+            step.each_mut(&mut |step| step.each_expr_mut(&mut |e| e.rewrite(&mut replacement)));
         }
         let mut parameters: Vec<_> = declared.into_iter().flatten().collect();
         each_expr(steps, &mut |e| {
@@ -222,14 +223,6 @@ impl Folder<'_, '_> {
             }
         });
         parameters
-    }
-}
-
-/// Replaces each outermost subexpression of `e` for which `parameter_for` returns a name.
-fn replace(e: &mut Expr, parameter_for: &mut dyn FnMut(&Expr) -> Option<BoundId>) {
-    match parameter_for(e) {
-        Some(bound) => e.kind = ExprKind::Bound(bound),
-        None => e.each_child_mut(&mut |child| replace(child, parameter_for)),
     }
 }
 

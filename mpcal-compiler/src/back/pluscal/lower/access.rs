@@ -412,12 +412,7 @@ fn count_value_uses(body: &[Step]) -> usize {
     let mut count = 0;
     for s in body {
         s.each(&mut |s| {
-            s.each_expr(&mut |e| {
-                e.any(&mut |e| {
-                    count += usize::from(matches!(e.kind, ExprKind::MappedValue));
-                    false
-                });
-            });
+            s.each_expr(&mut |e| count += e.count(&|e| matches!(e.kind, ExprKind::MappedValue)));
         });
     }
     count

@@ -2,7 +2,7 @@
 //!
 //! An initializer may read other variables, and then means their initial values. Each of those becomes an operator.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::HashSet;
 
 use super::{CrashPrinter, Instance};
 use crate::back::pluscal::expr::{ExprPrinter, ExprText, ATOM};
@@ -11,7 +11,7 @@ use crate::base::diagnostic::Diagnostic;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::Step;
 use crate::ir::resolved::dependencies::referenced_operators;
-use crate::ir::resolved::{Expr, ExprKind, Initial, VariableId, VariableKind};
+use crate::ir::resolved::{Expr, Initial, VariableId, VariableKind};
 
 /// Returns the variables that some step of `lowered` assigns.
 pub(super) fn assigned_variables(lowered: &LoweredAlgorithm) -> HashSet<VariableId> {
@@ -36,17 +36,6 @@ pub(super) fn assigned_variables(lowered: &LoweredAlgorithm) -> HashSet<Variable
     assigned
 }
 
-fn mentioned_variables(e: &Expr) -> BTreeSet<VariableId> {
-    let mut found = BTreeSet::new();
-    e.any(&mut |e| {
-        if let ExprKind::Variable(variable) = e.kind {
-            found.insert(variable);
-        }
-        false
-    });
-    found
-}
-
 impl CrashPrinter<'_> {
     /// Prints the value that `e` has when a node starts. The variables in `e` may be those of the archetype of `owner`.
     pub(super) fn at_start(&mut self, e: &Expr, owner: Option<&Instance<'_>>) -> ExprText {
@@ -54,7 +43,7 @@ impl CrashPrinter<'_> {
         let mut names = lowered.names.clone();
         let mut current = self.read_by_operators(e);
 
-        for mentioned in mentioned_variables(e) {
+        for mentioned in e.variables() {
             let variable = owner.map_or(mentioned, |instance| instance.copy_of(mentioned));
             let Some(&(name, shape)) = self.translator.variables.get(&variable) else {
                 continue;
@@ -112,7 +101,8 @@ impl CrashPrinter<'_> {
             Initial::None => "defaultInitValue".to_owned(),
             Initial::Element(_) => return None,
             Initial::Value(e) => {
-                let is_constant = mentioned_variables(e)
+                let is_constant = e
+                    .variables()
                     .into_iter()
                     .all(|other| self.initial_value(other).is_some());
                 if !is_constant || !self.read_by_operators(e).is_empty() {
