@@ -76,20 +76,14 @@ pub(super) fn mentions(e: &Expr, variable: VariableId) -> bool {
 
 /// Returns `true` if `step`, or a step nested in it, assigns `variable`.
 pub(super) fn assigns(step: &Step, variable: VariableId) -> bool {
-    let mut found = false;
-    step.each(&mut |s| found |= matches!(s, Step::Assign { variable: v, .. } if *v == variable));
-    found
+    step.any(&|s| matches!(s, Step::Assign { variable: v, .. } if *v == variable))
 }
 
 /// Returns `true` if a step in one of the branches of the terminator `end` assigns `variable`.
 pub(super) fn end_assigns(end: &End, variable: VariableId) -> bool {
     let block =
         |b: &Block| b.steps.iter().any(|s| assigns(s, variable)) || end_assigns(&b.end, variable);
-    match end {
-        End::If(_, a, b) => block(a) || block(b),
-        End::Either(arms) => arms.iter().any(block),
-        End::Goto(_) | End::Return | End::Call(..) => false,
-    }
+    end.blocks().into_iter().any(block)
 }
 
 /// Returns `true` if the step `next` is an assignment to `variable` that reads the variable at most once. An assignment

@@ -108,6 +108,11 @@ impl Step {
         }
     }
 
+    /// Returns `true` if this step or a nested step satisfies `test`.
+    pub(crate) fn any(&self, test: &dyn Fn(&Step) -> bool) -> bool {
+        test(self) || self.inner().into_iter().flatten().any(|s| s.any(test))
+    }
+
     /// Calls `f` mutably on this step and on all nested steps, in pre-order.
     pub fn each_mut(&mut self, f: &mut dyn FnMut(&mut Step)) {
         f(self);
@@ -183,6 +188,11 @@ impl Block {
     /// Calls `f` on every step of this block, including nested steps and those of nested blocks.
     pub fn each_step<'s>(&'s self, f: &mut dyn FnMut(&'s Step)) {
         self.each(&mut |b| b.steps.iter().for_each(|s| s.each(f)));
+    }
+
+    /// Returns `true` if one of the steps that [`Self::each_step`] visits satisfies `test`.
+    pub(crate) fn any_step(&self, test: &dyn Fn(&Step) -> bool) -> bool {
+        self.steps.iter().any(|s| s.any(test)) || self.end.blocks().iter().any(|b| b.any_step(test))
     }
 
     /// Calls `f` on each expression in this block, including those in nested statements and nested blocks. It does not

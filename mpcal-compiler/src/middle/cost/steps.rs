@@ -38,14 +38,8 @@ impl Progress {
 
 /// Returns `true` if a step in `rest` or `end` passes `is_blocking`.
 fn may_block((rest, end): Continuation<'_>, is_blocking: &dyn Fn(&Step) -> bool) -> bool {
-    let mut is_found = false;
-    for step in rest {
-        step.each(&mut |step| is_found |= is_blocking(step));
-    }
-    for block in end.into_iter().flat_map(End::blocks) {
-        block.each_step(&mut |step| is_found |= is_blocking(step));
-    }
-    is_found
+    let mut blocks = end.into_iter().flat_map(End::blocks);
+    rest.iter().any(|step| step.any(is_blocking)) || blocks.any(|block| block.any_step(is_blocking))
 }
 
 impl<'p> Analysis<'p> {

@@ -402,9 +402,7 @@ fn without_blocked_branches(mut steps: Vec<Step>) -> Vec<Step> {
 }
 
 fn has_yield(s: &Step) -> bool {
-    let mut found = false;
-    s.each(&mut |s| found |= matches!(s, Step::Yield(_)));
-    found
+    s.any(&|s| matches!(s, Step::Yield(_)))
 }
 
 /// Returns the number of occurrences of `$value` in a `write` block.

@@ -102,11 +102,8 @@ fn is_written(parameter: &ParameterStorage<'_>) -> bool {
 }
 
 fn has_guard(section: &Section) -> bool {
-    let mut found = false;
-    section
-        .block
-        .each_step(&mut |step| found |= matches!(step, Step::Await(_)));
-    found
+    let is_guard = |step: &Step| matches!(step, Step::Await(_));
+    section.block.any_step(&is_guard)
 }
 
 /// Returns `true` if a plain process reads `link[self]`. It is then a peer with an inbox, and not a network fault.

@@ -54,9 +54,7 @@ pub(crate) fn any_expr(
 
 /// Returns `true` if one of `steps`, or a step nested in them, passes `test`.
 pub(crate) fn any_step(steps: &[Step], test: fn(&Step) -> bool) -> bool {
-    steps
-        .iter()
-        .any(|step| test(step) || step.inner().iter().any(|branch| any_step(branch, test)))
+    steps.iter().any(|step| step.any(&test))
 }
 
 /// Returns the variables that `steps` and `end` read, in order of first occurrence.
