@@ -96,19 +96,7 @@ fn find_polymorphic(model: &mut Model, normal: &mut Normal, types: &Types) -> Ve
 }
 
 fn has_dynamic_or_union(t: &Type) -> bool {
-    match t {
-        Type::Value | Type::Kinds(..) => true,
-        Type::Bool
-        | Type::Int
-        | Type::Str
-        | Type::Atom
-        | Type::Enum(_)
-        | Type::Opaque(_)
-        | Type::Record(_) => false,
-        Type::Set(t) | Type::Seq(t) | Type::Optional(_, t) => has_dynamic_or_union(t),
-        Type::Tuple(items) => items.iter().any(has_dynamic_or_union),
-        Type::Function(k, v) => has_dynamic_or_union(k) || has_dynamic_or_union(v),
-    }
+    t.any(&[], 0, &|t| matches!(t, Type::Value | Type::Kinds(..)))
 }
 
 /// Each polymorphic operator, with the copies that were made of it.

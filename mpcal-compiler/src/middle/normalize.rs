@@ -457,12 +457,7 @@ impl<'s> Normalizer<'s, '_, '_> {
     }
 
     fn purify_path(&mut self, path: &[PathStep], out: &mut Vec<Step>) -> Vec<PathStep> {
-        path.iter()
-            .map(|s| match s {
-                PathStep::Index(e) => PathStep::Index(self.purify(e, out)),
-                field @ PathStep::Field(_) => field.clone(),
-            })
-            .collect()
+        PathStep::map_indices(path, |e| self.purify(e, out))
     }
 
     fn snapshot_target(&mut self, target: &Target, out: &mut Vec<Step>) -> Target {
@@ -475,24 +470,15 @@ impl<'s> Normalizer<'s, '_, '_> {
                 Target::Write(*id, indices.iter().map(|e| freeze(e, self)).collect())
             }
             Target::Variable(id, path) => {
-                Target::Variable(*id, self.snapshot_path(path, &mut freeze))
+                Target::Variable(*id, PathStep::map_indices(path, |e| freeze(e, self)))
             }
-            Target::Part(id, path) => Target::Part(*id, self.snapshot_path(path, &mut freeze)),
-            Target::Mapped(path) => Target::Mapped(self.snapshot_path(path, &mut freeze)),
+            Target::Part(id, path) => {
+                Target::Part(*id, PathStep::map_indices(path, |e| freeze(e, self)))
+            }
+            Target::Mapped(path) => {
+                Target::Mapped(PathStep::map_indices(path, |e| freeze(e, self)))
+            }
         }
-    }
-
-    fn snapshot_path(
-        &mut self,
-        path: &[PathStep],
-        freeze: &mut dyn FnMut(&Expr, &mut Self) -> Expr,
-    ) -> Vec<PathStep> {
-        path.iter()
-            .map(|s| match s {
-                PathStep::Index(e) => PathStep::Index(freeze(e, self)),
-                field @ PathStep::Field(_) => field.clone(),
-            })
-            .collect()
     }
 
     /// Captures the current value of `e`, so that later assignments cannot change it. Appends to `out` an IR statement
@@ -593,22 +579,8 @@ fn each_label(list: &[Stmt], f: &mut dyn FnMut(Symbol)) {
         if let Some(label) = &s.label {
             f(label.name);
         }
-        match &s.kind {
-            StmtKind::If(_, a, b) => {
-                each_label(a, f);
-                each_label(b, f);
-            }
-            StmtKind::Either(arms) => arms.iter().for_each(|a| each_label(a, f)),
-            StmtKind::While(_, body) | StmtKind::With(_, _, _, body) | StmtKind::Block(body) => {
-                each_label(body, f)
-            }
-            StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) => {
-            }
-            StmtKind::Skip
-            | StmtKind::Return
-            | StmtKind::Goto(..)
-            | StmtKind::Call(..)
-            | StmtKind::Yield(_) => {}
+        for nested in s.nested_lists() {
+            each_label(nested, f);
         }
     }
 }

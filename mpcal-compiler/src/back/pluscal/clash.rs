@@ -8,6 +8,7 @@ use super::scope::{FileScope, NameSource, NameSources};
 use super::symbols::{NameEntry, NameKind, KEYWORDS};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::syntax::ast::{Block, Expr, ExprKind, Initial, Process, ProcessKind, Stmt, StmtKind};
+use crate::syntax::label::inner;
 
 /// Reports all name clashes between the module and `block`, which is the parsed translation.
 pub(crate) fn check(
@@ -272,7 +273,7 @@ impl JumpSummary {
             self.any = true;
             self.done |= &*label.text == "Done";
         }
-        child_statements(s).into_iter().for_each(|s| self.stmt(s));
+        inner(s).into_iter().for_each(|s| self.stmt(s));
     }
 }
 
@@ -306,28 +307,7 @@ fn endless_loop_body(process: &Process) -> Option<&Stmt> {
 
 /// Returns `true` if a statement contains a label or a `call`, either of which makes `pc` necessary.
 fn has_label(s: &Stmt) -> bool {
-    s.label.is_some()
-        || matches!(s.kind, StmtKind::Call(..))
-        || child_statements(s).into_iter().any(has_label)
-}
-
-/// Returns the statements directly nested in `s`.
-fn child_statements(s: &Stmt) -> Vec<&Stmt> {
-    match &s.kind {
-        StmtKind::If(_, a, b) => std::iter::once(&**a).chain(b.as_deref()).collect(),
-        StmtKind::While(_, s) | StmtKind::With(_, s) => vec![s],
-        StmtKind::Either(list) | StmtKind::Block(list) => list.iter().collect(),
-        StmtKind::Assign(_)
-        | StmtKind::Await(_)
-        | StmtKind::Print(_)
-        | StmtKind::Assert(_)
-        | StmtKind::Skip => vec![],
-        StmtKind::Return
-        | StmtKind::Goto(_)
-        | StmtKind::Call(..)
-        | StmtKind::Macro(..)
-        | StmtKind::Yield(_) => vec![],
-    }
+    s.label.is_some() || matches!(s.kind, StmtKind::Call(..)) || inner(s).into_iter().any(has_label)
 }
 
 /// Returns `true` if a variable or parameter has no initializer, and therefore starts as `defaultInitValue`.

@@ -113,12 +113,7 @@ impl Instantiation<'_, '_, '_> {
 
     /// Returns `full`, followed by a copy of `path` for this expansion.
     fn path_after(&mut self, mut full: Vec<PathStep>, path: &[PathStep]) -> Vec<PathStep> {
-        for s in path {
-            full.push(match s {
-                PathStep::Index(e) => PathStep::Index(self.expr(e)),
-                field @ PathStep::Field(_) => field.clone(),
-            });
-        }
+        full.extend(PathStep::map_indices(path, |e| self.expr(e)));
         full
     }
 

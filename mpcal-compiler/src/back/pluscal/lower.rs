@@ -545,12 +545,7 @@ impl Lowerer<'_, '_> {
     }
 
     fn path(&mut self, frame: &VariableMap, path: &[PathStep]) -> Vec<PathStep> {
-        path.iter()
-            .map(|s| match s {
-                PathStep::Index(e) => PathStep::Index(self.expr(frame, e)),
-                field @ PathStep::Field(_) => field.clone(),
-            })
-            .collect()
+        PathStep::map_indices(path, |e| self.expr(frame, e))
     }
 
     fn steps(&mut self, frame: &VariableMap, list: &[Step]) -> Vec<Step> {

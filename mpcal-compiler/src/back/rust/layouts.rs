@@ -353,11 +353,5 @@ impl<'m> Layouts<'m> {
 
 /// Returns `true` if a value of type `t` may contain a record.
 fn may_hold_record(t: &Type) -> bool {
-    match t {
-        Type::Record(_) | Type::Value => true,
-        Type::Set(part) | Type::Seq(part) | Type::Optional(_, part) => may_hold_record(part),
-        Type::Tuple(parts) | Type::Kinds(_, parts) => parts.iter().any(may_hold_record),
-        Type::Function(key, value) => may_hold_record(key) || may_hold_record(value),
-        _ => false,
-    }
+    t.any(&[], 0, &|t| matches!(t, Type::Record(_) | Type::Value))
 }

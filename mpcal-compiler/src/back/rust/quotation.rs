@@ -29,7 +29,7 @@ pub(super) fn quotations(file: &Source, body: &[Stmt]) -> HashMap<Span, Vec<Stri
             pending.extend(
                 statements
                     .iter()
-                    .flat_map(|s| lists(s).into_iter().map(|list| (list, s.span))),
+                    .flat_map(|s| s.nested_lists().into_iter().map(|list| (list, s.span))),
             );
         }
     }
@@ -80,7 +80,7 @@ fn quote(file: &Source, label: Span, statements: &[&Stmt]) -> Option<Vec<String>
 
 /// Adds the spans of the labelled code inside `statement` to `gaps`, each from the end of its first label.
 fn find_gaps(statement: &Stmt, gaps: &mut Vec<Span>) {
-    for list in lists(statement) {
+    for list in statement.nested_lists() {
         let list = written(list, statement.span);
         for (label, inner) in &list {
             if let (Some(label), Some((_, last))) = (label, list.last()) {
@@ -117,21 +117,5 @@ fn label_of(statement: &Stmt) -> Option<Span> {
         (Some(label), _) => Some(label.span),
         (None, StmtKind::Block(list)) => label_of(list.first()?),
         (None, _) => None,
-    }
-}
-
-fn lists(statement: &Stmt) -> Vec<&[Stmt]> {
-    match &statement.kind {
-        StmtKind::If(_, a, b) => vec![a, b],
-        StmtKind::While(_, body) | StmtKind::With(_, _, _, body) | StmtKind::Block(body) => {
-            vec![body]
-        }
-        StmtKind::Either(arms) => arms.iter().map(Vec::as_slice).collect(),
-        StmtKind::Assign(_)
-        | StmtKind::Await(_)
-        | StmtKind::Print(_)
-        | StmtKind::Assert(_)
-        | StmtKind::Skip => vec![],
-        StmtKind::Return | StmtKind::Goto(..) | StmtKind::Call(..) | StmtKind::Yield(_) => vec![],
     }
 }

@@ -1,8 +1,8 @@
-//! Traversals of resolved expressions.
+//! Traversals of resolved expressions and statements.
 
 use std::collections::BTreeSet;
 
-use super::{Expr, ExprKind, PathStep, VariableId};
+use super::{Expr, ExprKind, PathStep, Stmt, StmtKind, VariableId};
 
 impl Expr {
     /// Calls `f` on every direct subexpression, in evaluation order.
@@ -174,5 +174,38 @@ impl Expr {
             }
         });
         found
+    }
+}
+
+impl PathStep {
+    /// Returns a copy of `path` in which each index is replaced by the result of `f`.
+    pub(crate) fn map_indices(path: &[Self], mut f: impl FnMut(&Expr) -> Expr) -> Vec<Self> {
+        path.iter()
+            .map(|step| match step {
+                PathStep::Index(e) => PathStep::Index(f(e)),
+                PathStep::Field(_) => step.clone(),
+            })
+            .collect()
+    }
+}
+
+impl Stmt {
+    /// Returns the statement lists that are nested directly inside this statement.
+    pub(crate) fn nested_lists(&self) -> Vec<&[Stmt]> {
+        match &self.kind {
+            StmtKind::If(_, a, b) => vec![a, b],
+            StmtKind::While(_, body) | StmtKind::With(_, _, _, body) | StmtKind::Block(body) => {
+                vec![body]
+            }
+            StmtKind::Either(arms) => arms.iter().map(Vec::as_slice).collect(),
+            StmtKind::Assign(_)
+            | StmtKind::Await(_)
+            | StmtKind::Print(_)
+            | StmtKind::Assert(_)
+            | StmtKind::Skip => vec![],
+            StmtKind::Return | StmtKind::Goto(..) | StmtKind::Call(..) | StmtKind::Yield(_) => {
+                vec![]
+            }
+        }
     }
 }

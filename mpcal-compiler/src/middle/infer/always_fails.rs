@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use super::naming::payload_of;
 use super::signature::instantiate;
 use super::solve::{Solver, Term};
 use super::Types;
@@ -463,7 +464,7 @@ impl<'m> FailureChecker<'m> {
     fn index(&mut self, f: &'m Expr, i: &'m Expr, e: &'m Expr) {
         self.expect_kind(f, CertainKind::Function, "an index");
         let t = self.types.of(f.id);
-        match (strip_optional(t), &i.kind) {
+        match (payload_of(t), &i.kind) {
             (Type::Record(_), ExprKind::Str(field)) => self.field(t, field, e.span, Some(f)),
             (Type::Record(_), _) => self.expect_kind(i, CertainKind::Str, "a record"),
             (Type::Seq(_) | Type::Tuple(_), _) => {
@@ -478,7 +479,7 @@ impl<'m> FailureChecker<'m> {
     /// If the field is being read, `r` is the expression that it is read from. If the field is being updated, `r` is
     /// `None`.
     fn field(&mut self, t: &Type, field: &Symbol, at: Span, r: Option<&'m Expr>) {
-        let Type::Record(id) = strip_optional(t) else {
+        let Type::Record(id) = payload_of(t) else {
             return;
         };
         let record = &self.types.records[*id];
@@ -506,7 +507,7 @@ impl<'m> FailureChecker<'m> {
     fn path(&mut self, t: &Type, path: &'m [PathStep], at: Span) {
         let mut t = t.clone();
         for step in path {
-            let next = match (strip_optional(&t), step) {
+            let next = match (payload_of(&t), step) {
                 (Type::Record(id), PathStep::Field(field)) => {
                     self.field(&t, field, at, None);
                     self.types.records[*id].fields.get(field).cloned()
@@ -517,13 +518,6 @@ impl<'m> FailureChecker<'m> {
             let Some(next) = next else { return };
             t = next;
         }
-    }
-}
-
-fn strip_optional(t: &Type) -> &Type {
-    match t {
-        Type::Optional(_, t) => t,
-        other => other,
     }
 }
 

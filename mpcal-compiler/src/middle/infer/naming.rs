@@ -218,7 +218,7 @@ impl NameCandidates {
 }
 
 /// Returns `T` if `t` is an optional type such as "`Nil` or a `T`". Otherwise returns `t` itself.
-fn payload_of(t: &Type) -> &Type {
+pub(super) fn payload_of(t: &Type) -> &Type {
     match t {
         Type::Optional(_, t) => t,
         _ => t,
