@@ -33,7 +33,8 @@ use crate::base::diagnostic::Diagnostics;
 use crate::base::source::{MappedText, Mapping, Source, Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Jump, Section};
-use crate::ir::resolved::{ExprKind, Initial, VariableId};
+use crate::ir::production;
+use crate::ir::resolved::{Initial, VariableId};
 use crate::ir::trees::Trees;
 use crate::syntax::ast::Module;
 use crate::syntax::File;
@@ -607,17 +608,14 @@ impl<'l> Translator<'l> {
 
 /// Returns the location of an initializer's expression.
 fn origin(initial: &Initial) -> Option<Span> {
-    match initial {
-        Initial::Value(e) | Initial::Element(e) => Some(e.span),
-        Initial::None => None,
-    }
+    production::expression(initial).map(|e| e.span)
 }
 
 fn mentions_pc(section: &Section) -> bool {
     let mut found = false;
-    section.block.each_expr(&mut |e| {
-        found |= e.any(&mut |e| matches!(&e.kind, ExprKind::Opaque(text, _) if &**text == "pc"))
-    });
+    section
+        .block
+        .each_expr(&mut |e| found |= e.any(&mut |e| e.is_pc()));
     found
 }
 

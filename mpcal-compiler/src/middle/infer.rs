@@ -56,7 +56,8 @@ use crate::base::edition::Edition;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Normal, Step};
 use crate::ir::opaque::OpaqueType;
-use crate::ir::resolved::{ConstantId, ExprId, MappingMacroId, Model, VariableId};
+use crate::ir::production;
+use crate::ir::resolved::{Argument, ConstantId, Expr, ExprId, MappingMacroId, Model, VariableId};
 use crate::ir::types::{KindEnum, Record, TagEnum, Type};
 use generate::infer_with;
 use recursive_types::{break_cycles, DynamicLocations};
@@ -260,4 +261,29 @@ impl Types {
 struct InferenceInput<'m> {
     model: &'m mut Model,
     normal: &'m Normal,
+}
+
+/// Returns the outermost expressions of variable initializers, process declarations, `ASSUME`s, archetypes, procedures
+/// and uses of mapping macros.
+fn root_expressions<'m>(model: &'m Model, normal: &'m Normal, types: &'m Types) -> Vec<&'m Expr> {
+    let selves = model.processes.iter().map(|p| &p.selves);
+    let initials = model.variables.iter().map(|v| &v.initial).chain(selves);
+    let mut all: Vec<_> = initials.filter_map(production::expression).collect();
+    for argument in model.processes.iter().flat_map(|p| &p.arguments) {
+        if let Argument::Value(e) = argument {
+            all.push(e);
+        }
+    }
+    all.extend(&model.assumes);
+
+    let bodies = normal.archetypes.iter().chain(&normal.procedures);
+    for section in bodies.flat_map(|body| &body.sections) {
+        section.block.each_expr(&mut |e| all.push(e));
+    }
+    for usage in &types.mappings {
+        for step in usage.read.iter().chain(&usage.write) {
+            step.each(&mut |step| step.each_expr(&mut |e| all.push(e)));
+        }
+    }
+    all
 }

@@ -12,7 +12,8 @@ use super::lower::LoweredAlgorithm;
 use super::section::count_uses;
 use crate::ir::alpha_rename::free::bound_by;
 use crate::ir::normal::{Block, Section, Step};
-use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, Initial, LetDefinition};
+use crate::ir::production;
+use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, LetDefinition};
 
 /// Renames every bound name that would shadow another name, and records the new spelling in `lowered.names`.
 pub(super) fn rename(lowered: &mut LoweredAlgorithm) {
@@ -72,10 +73,7 @@ fn initializers(lowered: &LoweredAlgorithm) -> impl Iterator<Item = &Expr> {
         .iter()
         .map(|v| &v.initial)
         .chain(selves)
-        .filter_map(|initial| match initial {
-            Initial::None => None,
-            Initial::Value(e) | Initial::Element(e) => Some(e),
-        })
+        .filter_map(production::expression)
 }
 
 /// Returns the values of the compiler's bindings in `block` that are used once, and may thus be printed at that use.

@@ -7,12 +7,12 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use super::Types;
+use super::{root_expressions, Types};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::ir::normal::Normal;
-use crate::ir::resolved::{Argument, Binding, BoundId, Expr, ExprId, ExprKind, Initial, Model};
+use crate::ir::resolved::{Binding, BoundId, Expr, ExprId, ExprKind, Model};
 use crate::ir::types::Type;
 use crate::middle::specialize::{is_bound_name, order_independent_choices};
 
@@ -39,34 +39,8 @@ pub(crate) fn warn_choose_order(
         .iter()
         .filter(|o| !o.parameters.iter().any(takes_operators));
     evaluated.for_each(|o| choices.visit(&o.body));
-    let starts = model
-        .variables
-        .iter()
-        .map(|v| &v.initial)
-        .chain(model.processes.iter().map(|p| &p.selves));
-    for initial in starts {
-        if let Initial::Value(e) | Initial::Element(e) = initial {
-            choices.visit(e);
-        }
-    }
-    for argument in model.processes.iter().flat_map(|p| &p.arguments) {
-        if let Argument::Value(e) = argument {
-            choices.visit(e);
-        }
-    }
-    model.assumes.iter().for_each(|e| choices.visit(e));
-    let sections = normal
-        .archetypes
-        .iter()
-        .chain(&normal.procedures)
-        .flat_map(|b| &b.sections);
-    sections.for_each(|s| s.block.each_expr(&mut |e| choices.visit(e)));
-    for step in types
-        .mappings
-        .iter()
-        .flat_map(|m| m.read.iter().chain(&m.write))
-    {
-        step.each(&mut |s| s.each_expr(&mut |e| choices.visit(e)));
+    for e in root_expressions(model, normal, types) {
+        choices.visit(e);
     }
 }
 

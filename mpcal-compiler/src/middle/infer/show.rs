@@ -3,41 +3,20 @@
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
-use super::Types;
+use super::{root_expressions, Types};
 use crate::base::source::{Source, Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::ir::normal::Normal;
-use crate::ir::resolved::{
-    Argument, Bound, ConstantId, Expr, ExprKind, Initial, Model, OperatorId, VariableId,
-};
+use crate::ir::resolved::{Bound, ConstantId, Expr, ExprKind, Model, OperatorId, VariableId};
 use crate::ir::types::{Tag, Type};
 
 /// Returns the operators that the model calls, directly or indirectly. The search starts from archetypes, procedures,
 /// mapping macros, variable initializers, process declarations and `ASSUME`s.
 fn reachable_operators(model: &Model, normal: &Normal, types: &Types) -> BTreeSet<OperatorId> {
     let mut found = BTreeSet::new();
-    let mut visit = |e: &Expr| calls(e, model, &mut found);
-    let bodies = normal.archetypes.iter().chain(&normal.procedures);
-    bodies
-        .flat_map(|b| &b.sections)
-        .for_each(|s| s.block.each_expr(&mut visit));
-    let steps = types
-        .mappings
-        .iter()
-        .flat_map(|m| m.read.iter().chain(&m.write));
-    steps.for_each(|s| s.each(&mut |s| s.each_expr(&mut visit)));
-    let selves = model.processes.iter().map(|p| &p.selves);
-    for initial in model.variables.iter().map(|v| &v.initial).chain(selves) {
-        if let Initial::Value(e) | Initial::Element(e) = initial {
-            visit(e);
-        }
+    for e in root_expressions(model, normal, types) {
+        calls(e, model, &mut found);
     }
-    for argument in model.processes.iter().flat_map(|p| &p.arguments) {
-        if let Argument::Value(e) = argument {
-            visit(e);
-        }
-    }
-    model.assumes.iter().for_each(&mut visit);
     found
 }
 
