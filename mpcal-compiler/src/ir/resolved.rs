@@ -6,6 +6,7 @@
 pub(crate) mod dependencies;
 mod mapping;
 mod properties;
+mod variables;
 mod visit;
 
 pub use super::standard::Standard;

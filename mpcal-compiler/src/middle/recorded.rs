@@ -19,10 +19,7 @@ use std::collections::HashSet;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, End, Step};
-use crate::ir::resolved::{
-    ArchetypeId, Definition, Expr, ExprKind, Initial, Model, OperatorId, Variable, VariableId,
-    VariableKind,
-};
+use crate::ir::resolved::{ArchetypeId, Definition, Expr, ExprKind, Model, OperatorId, VariableId};
 use crate::ir::trees::Trees;
 
 /// The TLA+ helper operators for trace validation, which checks a running system's recorded steps against the model.
@@ -194,17 +191,8 @@ struct TraceInstrumenter<'m> {
 
 impl TraceInstrumenter<'_> {
     fn variable(&mut self, name: &str, initial: &str) -> VariableId {
-        let initial = Initial::Value(self.call(initial, Vec::new()));
-        self.model.variables.push(Variable {
-            name: name.into(),
-            span: self.span,
-            kind: VariableKind::Global,
-            initial,
-            is_durable: false,
-        });
-        let id = VariableId(self.model.variables.len() as u32 - 1);
-        self.model.globals.push(id);
-        id
+        let initial = self.call(initial, Vec::new());
+        self.model.new_global(name.into(), self.span, initial)
     }
 
     fn mapped_parameters(&self, archetype: ArchetypeId) -> Vec<VariableId> {

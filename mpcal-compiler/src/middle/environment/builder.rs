@@ -8,9 +8,7 @@ use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::alpha_rename::AlphaRenamer;
 use crate::ir::normal::{MappingBody, Step};
-use crate::ir::resolved::{
-    BoundId, Expr, ExprKind, Initial, Model, Variable, VariableId, VariableKind,
-};
+use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, VariableId};
 
 /// A model under construction.
 pub(super) struct Builder<'m> {
@@ -67,18 +65,8 @@ impl Builder<'_> {
         taken.extend(self.model.procedures.iter().map(|procedure| procedure.name));
         let name = fresh_name(name, |name| (self.is_free)(name) && !taken.contains(name)).into();
 
-        let id = VariableId(self.model.variables.len() as u32);
-        let initial = Initial::Value(self.expr(initial));
-        let kind = VariableKind::Global;
-        self.model.variables.push(Variable {
-            name,
-            span: self.span,
-            kind,
-            initial,
-            is_durable: false,
-        });
-        self.model.globals.push(id);
-        id
+        let initial = self.expr(initial);
+        self.model.new_global(name, self.span, initial)
     }
 
     /// Removes the markers from `steps`, and gives their expressions and the names that they bind new ids. Returns the

@@ -10,7 +10,7 @@ use crate::ir::alpha_rename::AlphaRenamer;
 use crate::ir::normal::Normal;
 use crate::ir::observed::{Mirror, ObservedLocal};
 use crate::ir::resolved::dependencies::referenced_operators;
-use crate::ir::resolved::{Expr, ExprKind, Initial, Model, Variable, VariableId, VariableKind};
+use crate::ir::resolved::{Expr, ExprKind, Initial, Model, VariableId};
 
 pub(super) fn add_mirrors(model: &mut Model, normal: &mut Normal) {
     if model
@@ -98,17 +98,8 @@ fn declare(
             .iter()
             .all(|global| *model.variable(*global).name != *name)
     });
-    let initial = Initial::Value(model.expr(ExprKind::Tuple(Vec::new()), span));
-
-    let global = VariableId(model.variables.len() as u32);
-    model.variables.push(Variable {
-        name: name.into(),
-        span,
-        kind: VariableKind::Global,
-        initial,
-        is_durable: false,
-    });
-    model.globals.push(global);
+    let initial = model.expr(ExprKind::Tuple(Vec::new()), span);
+    let global = model.new_global(name.into(), span, initial);
     model.observed.mirrors.push(Mirror { global, local });
     global
 }

@@ -134,23 +134,12 @@ fn add(model: &mut Model, normal: &mut Normal, multiprocess: bool) {
     };
     let span = initial.span;
     let name: Symbol = Symbol::from("pc");
-    let variable = |model: &mut Model, kind, initial| {
-        model.variables.push(Variable {
-            name,
-            span,
-            kind,
-            initial,
-            is_durable: false,
-        });
-        VariableId(model.variables.len() as u32 - 1)
-    };
-    let pc = variable(model, VariableKind::Global, Initial::Value(initial));
-    model.globals.push(pc);
+    let pc = model.new_global(name, span, initial);
     let value = model.expr(ExprKind::Variable(pc), span);
     let operator = define(model, "pc", value);
     replace(model, normal, "pc", operator);
     for (n, body) in normal.archetypes.iter_mut().enumerate() {
-        let parameter = variable(model, VariableKind::Ref(0), Initial::None);
+        let parameter = model.new_variable(name, span, VariableKind::Ref(0), Initial::None);
         model.hidden.insert(parameter, Some(pc));
         model.archetypes[n].parameters.push(parameter);
         for process in model

@@ -20,7 +20,7 @@ use crate::base::symbol::Symbol;
 use crate::ir::environment::Purpose;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{
-    BoundId, Expr, ExprKind, Initial, MappingMacroId, PathStep, Variable, VariableId, VariableKind,
+    BoundId, Expr, ExprKind, Initial, MappingMacroId, PathStep, VariableId, VariableKind,
 };
 use crate::middle::normalize::is_stable;
 use crate::syntax::comments;
@@ -144,16 +144,8 @@ impl Lowerer<'_, '_> {
     /// Creates the variable that each `yield` assigns in the read that binds `bound`.
     fn read_temporary(&mut self, bound: BoundId, span: Span) -> VariableId {
         let model = &mut self.lowered.model;
-        let kind = VariableKind::Local;
         let name = model.bound(bound).name;
-        model.variables.push(Variable {
-            name,
-            span,
-            kind,
-            initial: Initial::None,
-            is_durable: false,
-        });
-        let temporary = VariableId(model.variables.len() as u32 - 1);
+        let temporary = model.new_variable(name, span, VariableKind::Local, Initial::None);
         self.lowered.read_temporaries.insert(temporary);
         temporary
     }
