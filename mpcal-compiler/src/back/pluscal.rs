@@ -173,12 +173,7 @@ pub(crate) fn translate(
             &format!("procedure {}({parameters})", procedure.name),
             &mut text,
         );
-        let frame_variables: Vec<_> = procedure
-            .parameters
-            .iter()
-            .chain(&procedure.variables)
-            .copied()
-            .collect();
+        let frame_variables = procedure.frame_variables();
         let owner = section::SectionContext {
             names: cx.names,
             new_names: &cx.names.variables,
@@ -311,15 +306,9 @@ pub(crate) fn origins(
             (archetype, p.variables.clone(), &p.sections, false)
         });
     let procedures = lowered.procedures.iter().map(|p| {
-        let variables = p
-            .parameters
-            .iter()
-            .chain(&p.variables)
-            .copied()
-            .collect::<Vec<_>>();
         (
             lowered.model.procedures[p.of.index()].name.to_string(),
-            variables,
+            p.frame_variables(),
             &p.sections,
             true,
         )

@@ -446,12 +446,7 @@ impl<'l> Translator<'l> {
     fn actions(&self, out: &mut Diagnostics) -> Option<MappedText> {
         let mut text = MappedText::default();
         for (n, procedure) in self.lowered.procedures.iter().enumerate() {
-            let frame_variables: Vec<_> = procedure
-                .parameters
-                .iter()
-                .chain(&procedure.variables)
-                .copied()
-                .collect();
+            let frame_variables = procedure.frame_variables();
             self.body(
                 &procedure.name,
                 &procedure.sections,

@@ -276,8 +276,7 @@ fn root_expressions<'m>(model: &'m Model, normal: &'m Normal, types: &'m Types) 
     }
     all.extend(&model.assumes);
 
-    let bodies = normal.archetypes.iter().chain(&normal.procedures);
-    for section in bodies.flat_map(|body| &body.sections) {
+    for section in normal.sections() {
         section.block.each_expr(&mut |e| all.push(e));
     }
     for usage in &types.mappings {

@@ -11,7 +11,7 @@ use super::expr::ExprText;
 use super::lower::LoweredAlgorithm;
 use super::section::count_uses;
 use crate::ir::alpha_rename::free::bound_by;
-use crate::ir::normal::{Block, Section, Step};
+use crate::ir::normal::{Block, Step};
 use crate::ir::production;
 use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, LetDefinition};
 
@@ -29,7 +29,7 @@ pub(super) fn rename(lowered: &mut LoweredAlgorithm) {
         });
     };
     initializers(lowered).for_each(|e| rename_clashes(lowered, e, 0));
-    for section in sections(lowered) {
+    for section in lowered.sections() {
         let at = lowered.position(&section.label);
         section
             .block
@@ -45,21 +45,12 @@ pub(super) fn rename(lowered: &mut LoweredAlgorithm) {
         renamed,
     };
     initializers(lowered).for_each(|e| renamer.visit_root(e));
-    for section in sections(lowered) {
+    for section in lowered.sections() {
         renamer.inlinable = inlinable_values(&section.block);
         section.block.each_expr(&mut |e| renamer.visit_root(e));
     }
     let found = renamer.renamed;
     lowered.names.bounds.extend(found);
-}
-
-fn sections(lowered: &LoweredAlgorithm) -> impl Iterator<Item = &Section> {
-    lowered
-        .procedures
-        .iter()
-        .map(|p| &p.sections)
-        .chain(lowered.processes.iter().map(|p| &p.sections))
-        .flatten()
 }
 
 /// Returns the initializers of all variables and the identifier expressions of all processes.

@@ -646,7 +646,20 @@ fn replace(e: &mut Expr, frame: &VariableMap) {
     e.each_child_mut(&mut |child| replace(child, frame));
 }
 
+impl LoweredProcedure {
+    /// Returns the variables that a call saves on the stack: the parameters, followed by the local variables.
+    pub(crate) fn frame_variables(&self) -> Vec<VariableId> {
+        [&self.parameters[..], &self.variables[..]].concat()
+    }
+}
+
 impl LoweredAlgorithm {
+    /// Returns the critical sections of all procedures, followed by those of all processes.
+    pub(crate) fn sections(&self) -> impl Iterator<Item = &Section> {
+        let in_procedures = self.procedures.iter().flat_map(|p| &p.sections);
+        in_procedures.chain(self.processes.iter().flat_map(|p| &p.sections))
+    }
+
     /// Returns the 1-based position of the action for `label`, in the order in which the translated module defines its
     /// actions. Returns `usize::MAX` for an unknown label.
     pub(crate) fn position(&self, label: &str) -> usize {

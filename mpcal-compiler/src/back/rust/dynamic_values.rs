@@ -143,18 +143,15 @@ pub(crate) fn find_dynamic_value(
         );
     }
     let mut expression = None;
-    let sections = normal
-        .archetypes
-        .iter()
-        .chain(&normal.procedures)
-        .flat_map(|body| &body.sections);
     let mut visit = |e: &Expr| {
         e.any(&mut |e| {
             expression = expression.or(is_dynamic(types.of(e.id)).then_some(e.span));
             expression.is_some()
         });
     };
-    sections.for_each(|section| section.block.each_expr(&mut visit));
+    for section in normal.sections() {
+        section.block.each_expr(&mut visit);
+    }
     let line = rust
         .lines()
         .map(str::trim)

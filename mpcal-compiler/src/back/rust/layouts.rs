@@ -56,12 +56,7 @@ impl<'m> Layouts<'m> {
             .iter()
             .map(|operator| &operator.body)
             .collect();
-        for section in normal
-            .archetypes
-            .iter()
-            .chain(&normal.procedures)
-            .flat_map(|body| &body.sections)
-        {
+        for section in normal.sections() {
             section.block.each_expr(&mut |e| pending.push(e));
             section.block.each_step(&mut add_path);
         }

@@ -3,7 +3,7 @@
 //! There are two primitives for a [`Step`]: `each_expr` visits its expressions, and `inner` returns its nested lists of
 //! steps. For an [`End`] they are `each_expr` and `blocks`. All other traversals are built from these.
 
-use super::{Block, End, Step};
+use super::{Block, End, Normal, Section, Step};
 use crate::ir::resolved::{Argument, Expr, PathStep};
 
 impl Step {
@@ -213,5 +213,13 @@ impl Block {
                 .for_each(|s| s.each_mut(&mut |s| s.each_expr_mut(f)));
             b.end.each_expr_mut(f);
         });
+    }
+}
+
+impl Normal {
+    /// Returns the critical sections of all archetypes, followed by those of all procedures.
+    pub(crate) fn sections(&self) -> impl Iterator<Item = &Section> {
+        let bodies = self.archetypes.iter().chain(&self.procedures);
+        bodies.flat_map(|body| &body.sections)
     }
 }

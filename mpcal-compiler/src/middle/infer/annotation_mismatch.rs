@@ -159,10 +159,7 @@ impl AnnotationChecker<'_, '_> {
             }
             self.check_calls(&o.body);
         }
-        let bodies = normal.archetypes.iter().chain(&normal.procedures);
-        bodies
-            .flat_map(|b| &b.sections)
-            .for_each(|s| self.block(&s.block));
+        normal.sections().for_each(|s| self.block(&s.block));
         for p in &model.processes {
             let parameters = &model.archetypes[p.archetype.index()].parameters;
             parameters

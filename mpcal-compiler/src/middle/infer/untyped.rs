@@ -167,10 +167,7 @@ impl<'m> ConflictCollector<'m> {
             );
             self.visit_expr(&o.body);
         }
-        let bodies = normal.archetypes.iter().chain(&normal.procedures);
-        bodies
-            .flat_map(|b| &b.sections)
-            .for_each(|s| self.block(&s.block));
+        normal.sections().for_each(|s| self.block(&s.block));
         for p in &self.model.processes {
             let parameters = &self.model.archetypes[p.archetype.index()].parameters;
             for ((parameter, argument), mapping) in

@@ -17,8 +17,7 @@ pub(super) fn code_of<'m>(model: &'m Model, normal: &'m Normal, types: &'m Types
     let initials = model.variables.iter().map(|variable| &variable.initial);
     let mut all: Vec<_> = initials.filter_map(production::expression).collect();
 
-    let bodies = normal.archetypes.iter().chain(&normal.procedures);
-    for section in bodies.flat_map(|body| &body.sections) {
+    for section in normal.sections() {
         section.block.each_expr(&mut |e| all.push(e));
     }
     for usage in &types.mappings {

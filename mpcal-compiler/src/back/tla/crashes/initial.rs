@@ -15,18 +15,8 @@ use crate::ir::resolved::{Expr, Initial, VariableId, VariableKind};
 
 /// Returns the variables that some step of `lowered` assigns.
 pub(super) fn assigned_variables(lowered: &LoweredAlgorithm) -> HashSet<VariableId> {
-    let in_procedures = lowered
-        .procedures
-        .iter()
-        .flat_map(|procedure| &procedure.sections);
     let mut assigned = HashSet::new();
-
-    for section in lowered
-        .processes
-        .iter()
-        .flat_map(|process| &process.sections)
-        .chain(in_procedures)
-    {
+    for section in lowered.sections() {
         section.block.each_step(&mut |step| {
             if let Step::Assign { variable, .. } = step {
                 assigned.insert(*variable);
