@@ -50,7 +50,7 @@ pub(crate) use unchecked_member::warn_unchecked_members;
 pub(crate) use volatile_resource::warn_volatile_resources;
 
 use crate::base::diagnostic::Diagnostics;
-use crate::ir::resolved::{Model, Stmt, StmtKind};
+use crate::ir::resolved::{Model, Stmt};
 use crate::syntax::ast::Block;
 
 /// The optional static checks.
@@ -91,31 +91,4 @@ fn bodies(model: &Model) -> impl Iterator<Item = (&[Stmt], crate::base::source::
         .iter()
         .map(|a| (&a.body[..], a.span, false));
     archetypes.chain(model.procedures.iter().map(|p| (&p.body[..], p.span, true)))
-}
-
-/// Returns the statement lists that are nested directly inside `s`.
-fn inner(s: &Stmt) -> Vec<&[Stmt]> {
-    match &s.kind {
-        StmtKind::If(_, a, b) => vec![a, b],
-        StmtKind::While(_, body) | StmtKind::With(_, _, _, body) | StmtKind::Block(body) => {
-            vec![body]
-        }
-        StmtKind::Either(arms) => arms.iter().map(|a| &a[..]).collect(),
-        StmtKind::Assign(_)
-        | StmtKind::Await(_)
-        | StmtKind::Print(_)
-        | StmtKind::Assert(_)
-        | StmtKind::Skip => vec![],
-        StmtKind::Return | StmtKind::Goto(..) | StmtKind::Call(..) | StmtKind::Yield(_) => vec![],
-    }
-}
-
-/// Calls `f` on every statement of `list`, including nested statements, in pre-order.
-fn each_stmt<'s>(list: &'s [Stmt], f: &mut dyn FnMut(&'s Stmt)) {
-    for s in list {
-        f(s);
-        for list in inner(s) {
-            each_stmt(list, f);
-        }
-    }
 }

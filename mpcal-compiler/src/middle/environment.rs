@@ -59,8 +59,9 @@ pub(crate) fn add_steps(
     }
 
     let resources = Resources::of(model, normal);
-    let labels = sections(normal).map(|section| section.label).collect();
-    let has_faults = sections(normal)
+    let labels = normal.sections().map(|section| section.label).collect();
+    let has_faults = normal
+        .sections()
         .any(|section| !faults::forcible(model, &resources, &section.block).is_empty());
 
     let Normal {
@@ -101,14 +102,6 @@ pub(crate) fn add_steps(
             .block
             .each_mut(&mut |block| held.redirect_accesses(&mut builder, &mut block.steps));
     }
-}
-
-fn sections(normal: &Normal) -> impl Iterator<Item = &Section> {
-    normal
-        .archetypes
-        .iter()
-        .chain(&normal.procedures)
-        .flat_map(|body| &body.sections)
 }
 
 fn add_to_section(

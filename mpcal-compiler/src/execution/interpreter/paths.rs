@@ -189,7 +189,7 @@ impl<'p> PathFinder<'p> {
                     .filter(is_inside)
                     .reduce(Span::to)
             };
-            let arms = nested(statement);
+            let arms = statement.nested_lists();
             if matches!(
                 statement.kind,
                 StmtKind::If(..) | StmtKind::While(..) | StmtKind::Either(_)
@@ -300,23 +300,9 @@ impl<'p> PathFinder<'p> {
     }
 }
 
-/// Returns the lists of statements directly inside `statement`.
-fn nested(statement: &Stmt) -> Vec<&[Stmt]> {
-    match &statement.kind {
-        StmtKind::If(_, then, otherwise) => vec![then, otherwise],
-        StmtKind::While(_, body) | StmtKind::With(.., body) | StmtKind::Block(body) => vec![body],
-        StmtKind::Either(arms) => arms.iter().map(Vec::as_slice).collect(),
-        StmtKind::Assign(_)
-        | StmtKind::Await(_)
-        | StmtKind::Print(_)
-        | StmtKind::Assert(_)
-        | StmtKind::Skip => vec![],
-        StmtKind::Return | StmtKind::Goto(..) | StmtKind::Call(..) | StmtKind::Yield(_) => vec![],
-    }
-}
-
 fn has_inner_label(statement: &Stmt) -> bool {
-    nested(statement)
+    statement
+        .nested_lists()
         .into_iter()
         .flatten()
         .any(|inner| inner.label.is_some() || has_inner_label(inner))
@@ -337,7 +323,8 @@ fn section_end(list: &[Stmt], is_start: bool) -> Option<u32> {
             StmtKind::If(condition, ..) | StmtKind::While(condition, _) => Some(condition.span.end),
             _ => None,
         };
-        nested(statement)
+        statement
+            .nested_lists()
             .into_iter()
             .filter_map(|arm| section_end(arm, false))
             .chain(header)

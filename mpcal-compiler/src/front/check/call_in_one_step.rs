@@ -5,8 +5,8 @@
 
 use std::collections::BTreeSet;
 
+use super::bodies;
 use super::eager_read::mapped;
-use super::{bodies, inner};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::front::resolve::each_expr;
@@ -48,7 +48,7 @@ impl<'m> Lint<'m> {
                 started.clear();
             }
             each_expr(s, &mut |e| self.reads(e, &started));
-            let nested = inner(s);
+            let nested = s.nested_lists();
             if let StmtKind::Assign(targets) = &s.kind {
                 started.extend(targets.iter().filter_map(|(target, _)| match target {
                     Target::Write(id, indices) => self.calls.contains(id).then_some((

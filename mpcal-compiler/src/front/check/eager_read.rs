@@ -6,10 +6,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{bodies, each_stmt};
+use super::bodies;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators::Op;
-use crate::front::resolve::each_expr;
+use crate::front::resolve::{each_expr, each_inside};
 use crate::ir::resolved::{
     Argument, Expr, ExprKind, MappingMacroId, Model, Stmt, StmtKind, VariableId, VariableKind,
 };
@@ -17,7 +17,7 @@ use crate::ir::resolved::{
 pub(super) fn check(model: &Model, out: &mut Diagnostics) {
     let mapped = mapped(model);
     for (body, ..) in bodies(model) {
-        each_stmt(body, &mut |s| {
+        each_inside(body, &mut |s| {
             each_expr(s, &mut |e| {
                 walk(e, None, &mut |id, read, why| {
                     let effect = mapped.get(&id).into_iter().flatten().find_map(|m| {
@@ -56,7 +56,7 @@ pub(super) fn mapped(model: &Model) -> BTreeMap<VariableId, BTreeSet<MappingMacr
     }
     let mut passed = Vec::new();
     for (body, ..) in bodies(model) {
-        each_stmt(body, &mut |s| {
+        each_inside(body, &mut |s| {
             if let StmtKind::Call(id, arguments) = &s.kind {
                 for (argument, parameter) in arguments
                     .iter()
@@ -85,7 +85,7 @@ pub(super) fn mapped(model: &Model) -> BTreeMap<VariableId, BTreeSet<MappingMacr
 /// Returns a description of the first side effect of a mapping macro's `read` body, or `None` if it has none.
 fn side_effect(read: &[Stmt]) -> Option<&'static str> {
     let mut found = None;
-    each_stmt(read, &mut |s| {
+    each_inside(read, &mut |s| {
         let effect = match &s.kind {
             StmtKind::Await(e) if !matches!(e.kind, ExprKind::Bool(true)) => {
                 Some("may have to wait")

@@ -2,10 +2,11 @@
 
 use std::collections::HashSet;
 
-use super::{bodies, each_stmt, inner};
+use super::bodies;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
+use crate::front::resolve::each_inside;
 use crate::ir::resolved::{Model, Stmt, StmtKind};
 use crate::syntax::ast::Block;
 
@@ -27,10 +28,10 @@ pub(super) fn check(block: &Block, model: &Model, out: &mut Diagnostics) {
         ..RemedyContext::default()
     };
     for (body, ..) in bodies(model) {
-        each_stmt(body, &mut |s| {
+        each_inside(body, &mut |s| {
             context.labels.extend(s.label.as_ref().map(|l| l.name));
             if let StmtKind::With(_, _, _, body) = &s.kind {
-                each_stmt(body, &mut |s| context.in_with.extend([s.span]));
+                each_inside(body, &mut |s| context.in_with.extend([s.span]));
             }
         });
     }
@@ -54,7 +55,7 @@ pub(super) fn check(block: &Block, model: &Model, out: &mut Diagnostics) {
             }
         }
         list(body, &context, out);
-        each_stmt(body, &mut |s| {
+        each_inside(body, &mut |s| {
             if matches!(s.kind, StmtKind::While(..)) && s.label.is_none() {
                 required(
                     s,
@@ -110,7 +111,9 @@ fn list(stmts: &[Stmt], context: &RemedyContext, out: &mut Diagnostics) {
         }
     }
     for s in stmts {
-        inner(s).into_iter().for_each(|l| list(l, context, out));
+        s.nested_lists()
+            .into_iter()
+            .for_each(|l| list(l, context, out));
     }
 }
 
@@ -134,7 +137,7 @@ fn last(s: &Stmt) -> &Stmt {
 fn ends_step(s: &Stmt) -> bool {
     let jumps = |list: &[Stmt]| {
         let mut found = false;
-        each_stmt(list, &mut |s| {
+        each_inside(list, &mut |s| {
             found |= s.label.is_some()
                 || matches!(
                     s.kind,

@@ -5,9 +5,10 @@
 
 use std::collections::HashMap;
 
-use super::{bodies, each_stmt};
+use super::bodies;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
+use crate::front::resolve::each_inside;
 use crate::ir::resolved::{Model, Stmt, StmtKind};
 use crate::syntax::ast::{self, Block};
 use crate::syntax::label::labels;
@@ -19,7 +20,7 @@ pub(super) fn check(block: &Block, model: &Model, out: &mut Diagnostics) {
     for m in &model.mapping_macros {
         for body in [&m.read, &m.write] {
             no_labels(body, "a mapping macro is expanded inside one step", out);
-            each_stmt(body, &mut |s| {
+            each_inside(body, &mut |s| {
                 if matches!(
                     s.kind,
                     StmtKind::Goto(..)
@@ -40,7 +41,7 @@ pub(super) fn check(block: &Block, model: &Model, out: &mut Diagnostics) {
 
 fn one_body(body: &[Stmt], procedure: bool, out: &mut Diagnostics) {
     let mut labels: HashMap<&str, Span> = HashMap::new();
-    each_stmt(body, &mut |s| {
+    each_inside(body, &mut |s| {
         if let Some(label) = &s.label {
             if matches!(&*label.name, "Done" | "Error") {
                 out.push(Diagnostic::error(
@@ -65,7 +66,7 @@ fn one_body(body: &[Stmt], procedure: bool, out: &mut Diagnostics) {
             no_labels(inner, "the names bound by `with` live within one step", out);
         }
     });
-    each_stmt(body, &mut |s| match &s.kind {
+    each_inside(body, &mut |s| match &s.kind {
         StmtKind::Goto(label, span)
             if !labels.contains_key(&**label) && !matches!(&**label, "Done" | "Error") =>
         {
@@ -93,7 +94,7 @@ fn one_body(body: &[Stmt], procedure: bool, out: &mut Diagnostics) {
 }
 
 fn no_labels(list: &[Stmt], why: &str, out: &mut Diagnostics) {
-    each_stmt(list, &mut |s| {
+    each_inside(list, &mut |s| {
         if let Some(label) = &s.label {
             out.push(
                 Diagnostic::error(

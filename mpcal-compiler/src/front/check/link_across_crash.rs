@@ -2,9 +2,9 @@
 //!
 //! `restart()` leaves the link's variable unchanged, whereas real reliable mailboxes lose or repeat messages in a crash.
 
-use super::each_stmt;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
+use crate::front::resolve::each_inside;
 use crate::ir::contract::CrashRule;
 use crate::ir::normal::Normal;
 use crate::ir::resolved::{Model, Process, Standard, Stmt, StmtKind};
@@ -72,7 +72,7 @@ pub(crate) fn warn_exceeded_capacities(model: &Model, normal: &Normal, out: &mut
 /// Returns the location of the first `restart()` of `process`.
 pub(super) fn first_restart(model: &Model, process: &Process) -> Option<Span> {
     let mut restart = None;
-    each_stmt(
+    each_inside(
         &model.archetypes[process.archetype.index()].body,
         &mut |s| {
             restart = restart.or(is_restart(s).then_some(s.span));

@@ -1,8 +1,8 @@
 //! The check `no-self`: a uniprocess algorithm has no process identifier, so it must not use `self`.
 
-use super::{bodies, each_stmt};
+use super::bodies;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
-use crate::front::resolve::each_expr;
+use crate::front::resolve::{each_expr, each_inside};
 use crate::ir::resolved::{Expr, ExprKind, Initial, Model};
 
 pub(super) fn check(model: &Model, out: &mut Diagnostics) {
@@ -25,7 +25,7 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
         });
     };
     for (body, ..) in bodies(model) {
-        each_stmt(body, &mut |s| each_expr(s, &mut look));
+        each_inside(body, &mut |s| each_expr(s, &mut look));
     }
     for variable in &model.variables {
         if let Initial::Value(e) | Initial::Element(e) = &variable.initial {

@@ -1,8 +1,9 @@
 //! The checks `ref-mismatch` and `copied-variable`: each argument must match its parameter's `ref` declaration.
 
-use super::{bodies, each_stmt};
+use super::bodies;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
+use crate::front::resolve::each_inside;
 use crate::ir::resolved::{
     Argument, Expr, ExprKind, Model, StmtKind, Variable, VariableId, VariableKind,
 };
@@ -15,7 +16,7 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
         }
     }
     for (body, ..) in bodies(model) {
-        each_stmt(body, &mut |s| {
+        each_inside(body, &mut |s| {
             if let StmtKind::Call(id, arguments) = &s.kind {
                 for (argument, parameter) in arguments
                     .iter()

@@ -454,16 +454,8 @@ pub(super) fn variables_of(e: &Expr, used: &mut HashSet<VariableId>) {
 pub(crate) fn each_inside<'s>(stmts: &'s [Stmt], f: &mut dyn FnMut(&'s Stmt)) {
     for s in stmts {
         f(s);
-        match &s.kind {
-            StmtKind::If(_, a, b) => {
-                each_inside(a, f);
-                each_inside(b, f);
-            }
-            StmtKind::While(_, body) | StmtKind::With(_, _, _, body) | StmtKind::Block(body) => {
-                each_inside(body, f)
-            }
-            StmtKind::Either(arms) => arms.iter().for_each(|a| each_inside(a, f)),
-            _ => {}
+        for list in s.nested_lists() {
+            each_inside(list, f);
         }
     }
 }

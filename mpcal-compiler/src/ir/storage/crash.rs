@@ -11,6 +11,10 @@ use crate::ir::standard::{Kind, OnCrash};
 /// A change that a crash makes to a global variable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[doc(hidden)]
+#[cfg_attr(
+    not(feature = "interpret"),
+    allow(unreachable_pub, reason = "only the checker imports it")
+)]
 pub enum CrashEffect {
     /// The part that the node [stores](ProcessStorage::stored_parts) gets its initial value.
     Reset { is_indexed: bool },

@@ -32,7 +32,7 @@ pub(crate) fn warn_answers_in_one_step(
         resource.contract(model).write != WriteEffect::Immediate
             || !held_answers(model, resource).is_empty()
     };
-    for section in super::sections(normal) {
+    for section in normal.sections() {
         let sites = read_sites_of(&resources, &section.block, &is_relevant);
         let lint = Lint {
             sources,

@@ -53,7 +53,7 @@ pub(super) struct Resources {
 impl Resources {
     pub(super) fn of(model: &Model, normal: &Normal) -> Self {
         let mut callees: HashMap<VariableId, Vec<VariableId>> = HashMap::new();
-        for section in super::sections(normal) {
+        for section in normal.sections() {
             section.block.each(&mut |block| {
                 let End::Call(procedure, arguments, _) = &block.end else {
                     return;

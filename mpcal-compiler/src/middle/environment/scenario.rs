@@ -25,7 +25,9 @@ pub(crate) fn apply_scenario(
     is_free: &dyn Fn(&str) -> bool,
 ) -> Option<CrashVariables> {
     let span = storage.first()?.process.span;
-    let labels = super::sections(&trees.normal)
+    let labels = trees
+        .normal
+        .sections()
         .map(|section| section.label)
         .collect();
     let mut builder = Builder {
