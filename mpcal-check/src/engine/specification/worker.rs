@@ -204,6 +204,10 @@ impl SpecificationWorker {
         .iter()
         .any(|list| !list.is_empty())
             || !doubtful.is_empty();
+        #[allow(
+            clippy::needless_range_loop,
+            reason = "only a fast path fills `actions`"
+        )]
         for at in 0..count {
             let action = match engine {
                 Some(_) => actions[at],
