@@ -30,9 +30,9 @@ process (sender \in Ids) == instance Sender(ref net[_], 1)
 /// Asserts whether `check` reports the hub's `statement`, for both origins of `id`.
 #[track_caller]
 fn check(statement: &str, in_procedure: &str, is_reported: bool) {
-    for (source, code) in [
-        ("requests", "unchecked-request"),
-        ("self", "unchecked-member"),
+    for (source, message) in [
+        ("requests", "a client's request"),
+        ("self", "a joining member"),
     ] {
         let edits = [
             OPEN,
@@ -43,7 +43,7 @@ fn check(statement: &str, in_procedure: &str, is_reported: bool) {
         ];
         let (status, output) = project(MODEL, &edits).run("check M.tla");
         assert_eq!(
-            (status, output.contains(code)),
+            (status, output.contains(message)),
             (Some(0), is_reported),
             "{statement}\n{output}"
         );
@@ -91,6 +91,28 @@ fn a_tested_or_harmless_lookup_is_not_reported() {
 }
 
 #[test]
+fn only_a_direct_lookup_has_a_code_that_strict_denies() {
+    for (source, statement, code) in [
+        ("requests", "print log[id]", "unchecked-request"),
+        ("self", "print log[id]", "unchecked-member"),
+        ("self", "log[id] := 1", "unchecked-member"),
+        ("requests", "log[id] := 1", "unchecked-lookup"),
+        ("requests", "print Quotas[id]", "unchecked-lookup"),
+        ("self", "print Quotas[id]", "unchecked-lookup"),
+    ] {
+        let edits = [
+            OPEN,
+            ("ASSUME TRUE", DEFINITIONS),
+            ("log = <<0>>", r"log = [n \in 1..4 |-> 0]"),
+            ("SOURCE", source),
+            ("USE", statement),
+            ("LATER", "skip"),
+        ];
+        project(MODEL, &edits).expect("check M.tla", 0, &format!("warning[{code}]"));
+    }
+}
+
+#[test]
 fn only_a_direct_lookup_makes_a_node_refuse_requests() {
     for (statement, is_filtered) in [
         ("print log[id]", true),
@@ -124,7 +146,7 @@ fn a_function_that_has_the_members_own_id_is_not_reported() {
     ];
     let (status, output) = project(MODEL, &edits).run("check M.tla");
     assert_eq!(
-        (status, output.contains("unchecked-member")),
+        (status, output.contains("a joining member")),
         (Some(0), false),
         "{output}"
     );
@@ -145,6 +167,6 @@ fn a_member_that_looks_up_its_own_id_needs_an_assumption() {
     };
 
     assert!(report("1..5").contains(r"`ASSUME Ids \subseteq 1..4`"));
-    assert!(!report("1..4").contains("unchecked-member"));
-    assert!(!report("DOMAIN Quotas").contains("unchecked-member"));
+    assert!(!report("1..4").contains("a joining member"));
+    assert!(!report("DOMAIN Quotas").contains("a joining member"));
 }

@@ -35,6 +35,7 @@ impl Compilation {
                     | "split-variable"
                     | "unassigned-variable"
                     | "unchecked-initial-value"
+                    | "unchecked-lookup"
                     | "unchecked-member"
                     | "impossible-label"
                     | "override-reach"

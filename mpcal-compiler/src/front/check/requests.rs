@@ -91,12 +91,16 @@ impl Lint<'_> {
     }
 
     fn unchecked_request(&mut self, mapping: MappingMacroId) {
-        let Some(lookup) = indices::find(self.model, self.normal, mapping) else {
+        let Some((reach, lookup)) = indices::find(self.model, self.normal, mapping) else {
             return;
+        };
+        let code = match reach {
+            indices::Reach::Direct => "unchecked-request",
+            indices::Reach::Full => "unchecked-lookup",
         };
 
         self.out.push(
-            Diagnostic::warning("unchecked-request", lookup.index.span, "a client's request can make this step fail")
+            Diagnostic::warning(code, lookup.index.span, "a client's request can make this step fail")
                 .because("this index comes from a request, and may be outside the function's domain")
                 .and(self.model.mapping_macros[mapping.index()].span, "only these requests are checked")
                 .help("declare the valid requests with `Requests(Choices, Accepted)`, or test the index with `if`"),

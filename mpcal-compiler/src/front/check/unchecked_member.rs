@@ -29,12 +29,21 @@ pub(crate) fn warn_unchecked_members(
                     .iter()
                     .any(|assumption| confines(model, assumption, set, domain))
         };
-        let Some(Lookup { index, domain, .. }) =
-            unchecked_lookups(model, normal, Origin::Members(set), Reach::Full)
-                .into_iter()
-                .find(is_unchecked)
+        let search = |reach| unchecked_lookups(model, normal, Origin::Members(set), reach);
+        let direct = search(Reach::Direct);
+        let is_direct = |index: &Expr| {
+            let is_copy = !matches!(index.kind, ExprKind::SelfId);
+            is_copy && direct.iter().any(|lookup| lookup.index.id == index.id)
+        };
+
+        let lookups = search(Reach::Full).into_iter().filter(is_unchecked);
+        let Some(Lookup { index, domain, .. }) = lookups.min_by_key(|it| !is_direct(it.index))
         else {
             continue;
+        };
+        let code = match is_direct(index) {
+            true => "unchecked-member",
+            false => "unchecked-lookup",
         };
 
         let name = model.constants[set.index()].name;
@@ -45,7 +54,7 @@ pub(crate) fn warn_unchecked_members(
             Domain::Of(_) => "this is the function",
         };
         out.push(
-            Diagnostic::warning("unchecked-member", index.span, message)
+            Diagnostic::warning(code, index.span, message)
                 .because("this index is a member's id, and may be outside the function's domain")
                 .and(domain.expr().span, note)
                 .help(format!("refuse other ids with `ASSUME {name} \\subseteq {ids}`, or test the index with `if`")),

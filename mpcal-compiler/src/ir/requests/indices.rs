@@ -42,7 +42,7 @@ pub(crate) enum Origin {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Reach {
     /// Through variables, records, queues and links, to a read of a variable that starts as `[x \in S |-> …]`. This decides
-    /// which requests a generated node refuses, so its results must never change.
+    /// which requests a generated node refuses, and which builds fail under `strict`, so its results must never change.
     Direct,
     Full,
 }
@@ -102,17 +102,21 @@ pub(crate) fn needs_choices(
 }
 
 /// Returns the first unvalidated use of the requests of `mapping`, or `None` if it declares its accepted requests.
+/// A direct use has precedence.
 pub(crate) fn find<'m>(
     model: &'m Model,
     normal: &'m Normal,
     mapping: MappingMacroId,
-) -> Option<Lookup<'m>> {
+) -> Option<(Reach, Lookup<'m>)> {
     let sets = RequestSets::of(model, normal, mapping).filter(|sets| sets.test.is_none())?;
-    let search = |reach| unchecked_lookups(model, normal, Origin::Requests(mapping), reach);
+    let search = |reach| {
+        let lookups = unchecked_lookups(model, normal, Origin::Requests(mapping), reach);
+        lookups.into_iter().map(move |lookup| (reach, lookup))
+    };
 
     // The keys of a constant get the type of the index, which may have no values but the checked ones.
     let mut lookups = [Reach::Direct, Reach::Full].into_iter().flat_map(search);
-    lookups.find(|lookup| {
+    lookups.find(|(_, lookup)| {
         let is_constant =
             matches!(lookup.domain, Domain::Of(e) if !matches!(e.kind, ExprKind::Tuple(_)));
         !(is_constant && is_enumeration(model, sets.choices, &lookup.part))

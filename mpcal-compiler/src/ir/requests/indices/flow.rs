@@ -152,16 +152,15 @@ impl<'m> Flow<'m> {
                 );
             }
         }
-        if !self.is_full {
-            return uses;
-        }
 
-        let archetype = &model.archetypes[storage.process.archetype.index()];
-        self.add_arguments(&archetype.parameters, &storage.process.arguments, &mut uses);
-        for &local in &archetype.locals {
-            if let Initial::Value(initial) = &model.variable(local).initial {
-                self.assignments.push((Location::Variable(local), initial));
-                uses.push(Use::Value(initial));
+        if self.is_full {
+            let archetype = &model.archetypes[storage.process.archetype.index()];
+            self.add_arguments(&archetype.parameters, &storage.process.arguments, &mut uses);
+            for &local in &archetype.locals {
+                if let Initial::Value(initial) = &model.variable(local).initial {
+                    self.assignments.push((Location::Variable(local), initial));
+                    uses.push(Use::Value(initial));
+                }
             }
         }
 
@@ -195,6 +194,7 @@ impl<'m> Flow<'m> {
         code: &ProcessCode<'m>,
         uses: &mut Vec<Use<'m>>,
     ) {
+        let follows_members = matches!(self.origin, Origin::Members(_));
         match step {
             Step::Let { bound, value, .. } => {
                 self.assignments.push((Location::Bound(*bound), value))
@@ -209,7 +209,7 @@ impl<'m> Flow<'m> {
                 None => self
                     .assignments
                     .push((Location::Variable(*variable), value)),
-                Some(PathStep::Index(index)) if self.is_full => {
+                Some(PathStep::Index(index)) if self.is_full || follows_members => {
                     uses.push(Use::Entry(*variable, index))
                 }
                 Some(PathStep::Index(_) | PathStep::Field(_)) => {}
@@ -234,7 +234,9 @@ impl<'m> Flow<'m> {
                 // The check `open-set` covers a member's entry at `self`.
                 let is_own =
                     |index: &Expr| global.is_some() && matches!(index.kind, ExprKind::SelfId);
-                let is_lookup = is_plain && (self.is_full || matches!(step, Step::Read { .. }));
+                let is_direct =
+                    matches!(step, Step::Read { .. }) || follows_members && global.is_some();
+                let is_lookup = is_plain && (self.is_full || is_direct);
                 let index = indices.first().filter(|index| is_lookup && !is_own(index));
                 uses.extend(index.map(|index| Use::Entry(variable, index)));
 
