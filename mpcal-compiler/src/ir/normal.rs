@@ -5,6 +5,8 @@
 //! block and its terminator. Every expression is pure, because each read of a `ref` parameter is a separate step.
 
 mod read_write_set;
+#[cfg(feature = "interpret")]
+mod tail_calls;
 mod visit;
 
 pub use read_write_set::ReadWriteSet;
@@ -12,8 +14,6 @@ pub use read_write_set::ReadWriteSet;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{Argument, BoundId, Expr, PathStep, ProcedureId, VariableId};
-#[cfg(feature = "interpret")]
-use crate::ir::resolved::{Model, VariableKind};
 
 /// The critical sections of one archetype or procedure, in source order.
 #[derive(Clone, Debug)]
@@ -184,28 +184,5 @@ impl MappingBody {
     /// Returns the steps of the `read` block, followed by those of the `write` block.
     pub fn steps(&self) -> impl Iterator<Item = &Step> {
         self.read.iter().chain(&self.write)
-    }
-}
-
-impl Normal {
-    /// Returns the section of a tail call that leaves a procedure with value parameters for another procedure.
-    ///
-    /// `pcal.trans` does not restore those parameters, so they stay in the state, once for each copy of the procedure.
-    /// In a recursion, the translation even adds a step to repair that.
-    #[cfg(feature = "interpret")]
-    pub(crate) fn leaking_tail_call(&self, model: &Model) -> Option<&Section> {
-        let mut procedures = model.procedures.iter().zip(&self.procedures).enumerate();
-        procedures.find_map(|(caller, (procedure, body))| {
-            let mut parameters = procedure.parameters.iter();
-            parameters.find(|id| model.variable(**id).kind == VariableKind::Value)?;
-
-            body.sections.iter().find(|section| {
-                let mut leaves = false;
-                section.block.each(&mut |block| {
-                    leaves |= matches!(&block.end, End::Call(callee, _, None) if callee.index() != caller);
-                });
-                leaves
-            })
-        })
     }
 }
