@@ -155,6 +155,7 @@ impl Program {
             graph: &graph,
             layout: &self.prototype.state.layout,
             samples: &samples,
+            has_all_samples: samples.len() < SAMPLE_COUNT,
             orbits: &self.permutations.orbits(),
             options,
             findings: Vec::new(),

@@ -31,7 +31,7 @@ pub(super) struct Classifier<'s> {
 
 impl<'s> Classifier<'s> {
     /// Collects the scalars of the constants and of `samples`, which holds the variables of some initial states.
-    /// `tested_sets` is that of the graph.
+    /// `tested_sets` marks the nodes whose values no state holds.
     pub(super) fn new(
         store: &'s mut Store,
         mut inference: Inference,
@@ -202,6 +202,8 @@ impl<'s> Classifier<'s> {
 
         let mut classes = Vec::new();
         for mut group in groups.into_values().collect::<Vec<_>>() {
+            // Omitting a scalar is always safe. One that no state holds would use up an atom and confuse the report.
+            group.retain(|scalar| self.storable.contains(&(sort, *scalar)));
             group.sort_by(|one, other| self.store.compare(*one, *other));
             group.truncate(MAX_ATOMS);
             while let [first, _, ..] = group[..] {
@@ -212,13 +214,6 @@ impl<'s> Classifier<'s> {
             }
         }
         classes.retain(|class| class.len() > 1 && class[0].kind() != Kind::Boolean);
-
-        // Omitting a class is always safe. One that no state holds would only use up atoms and confuse the report.
-        classes.retain(|class| {
-            class
-                .iter()
-                .any(|scalar| self.storable.contains(&(sort, *scalar)))
-        });
         classes
     }
 

@@ -29,6 +29,8 @@ pub(crate) struct Planner<'p> {
     pub(crate) layout: &'p Layout,
     /// The variables of some initial states. There is at least one state.
     pub(crate) samples: &'p [Vec<ValueId>],
+    /// `true` if there are no other initial states.
+    pub(crate) has_all_samples: bool,
     /// The orbits of the declared `SYMMETRY`.
     pub(crate) orbits: &'p [Vec<ValueId>],
     pub(crate) options: ReductionOptions,
@@ -59,7 +61,12 @@ impl Planner<'_> {
         if let Some(control) = control {
             tie_to_processes(&mut inference, store, control, &processes, &masks);
         }
-        let tested_sets = self.graph.tested_sets();
+
+        // The graph lacks the initial predicate, which may choose any element of a tested set.
+        let tested_sets = match self.has_all_samples {
+            true => self.graph.tested_sets(),
+            false => Vec::new(),
+        };
         let mut classifier = Classifier::new(store, inference, self.samples, &tested_sets);
         if !self.establishes_declared(&mut classifier) {
             return None;
