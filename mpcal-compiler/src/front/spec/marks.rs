@@ -53,12 +53,22 @@ pub(super) fn of_definitions(program: &Program<'_>, overrides: &Overrides) -> Ma
     let locals = scope.locals.values();
     definitions.extend(locals.map(|local| (&local.parameters, &local.body)));
     for (parameters, body) in definitions {
-        let found = SetLoop::of(parameters, body, &|e| scope.target(e));
+        // As in the specialized model, a definition's own `LET`s are part of its text, and not calls.
+        let target = |e: &Expr| scope.target(e).filter(|_| !is_defined_in(body, e));
+        let found = SetLoop::of(parameters, body, &target);
         if let Some(found) = found.filter(|_| !body.any(&mut may_be_lifted)) {
             marks.loop_operands.extend(loop_operands(&found));
         }
     }
     marks
+}
+
+/// Returns `true` if `name` refers to a `LET` inside `body`.
+fn is_defined_in(body: &Expr, name: &Expr) -> bool {
+    let (ExprKind::Bound(id) | ExprKind::CallBound(id, _)) = name.kind else {
+        return false;
+    };
+    body.any(&mut |e| matches!(&e.kind, ExprKind::Let(locals, _) if locals.iter().any(|local| local.bound == id)))
 }
 
 /// Returns `true` if `e` is a `LET` that specialization may move to the top level, which can prevent a loop around it.
