@@ -175,6 +175,6 @@ fn a_crash_of_the_solver_is_named() {
 fn a_silent_solver_gets_only_its_time_limit() {
     // A solver that is not killed in time proves everything.
     let text = prove_with_mock_solver("sleep 20; echo unsat");
-    assert!(text.starts_with("unknown"), "{text}");
+    assert!(text.contains("unknown: 1 open"), "{text}");
     assert!(text.contains("reached its time limit"), "{text}");
 }

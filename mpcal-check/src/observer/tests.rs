@@ -59,8 +59,10 @@ impl Script {
 
     /// Follows the variable behind the first parameter of process 3.
     fn of(text: String) -> Self {
-        let mut options = Options::default();
-        options.configuration = Some(Source::new("m.cfg", ""));
+        let options = Options {
+            configuration: Some(Source::new("m.cfg", "")),
+            ..Options::default()
+        };
         let compilation = Compilation::new(Source::new("m.tla", text), &|_| None, options);
 
         let interpreted = Interpreted::new(&compilation).unwrap();

@@ -186,7 +186,7 @@ impl Program {
 
     /// Evaluates `[A]_v` on the step from `now` to `next`: `a` holds, or `v` is unchanged.
     ///
-    /// If `v` is `None`, only `a` is evaluated. Otherwise both must come from one [`Obligation`](super::Obligation).
+    /// If `v` is `None`, only `a` is evaluated. Otherwise both must come from one [`Obligation`](super::obligations::Obligation).
     #[must_use]
     pub fn evaluate_step(
         &self,

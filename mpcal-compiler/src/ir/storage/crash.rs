@@ -16,7 +16,7 @@ use crate::ir::standard::{Kind, OnCrash};
     allow(unreachable_pub, reason = "only the checker imports it")
 )]
 pub enum CrashEffect {
-    /// The part that the node [stores](ProcessStorage::stored_parts) gets its initial value.
+    /// The part that the node stores gets its initial value.
     Reset { is_indexed: bool },
     /// The node's senders lose their newest messages. Its inboxes get their latest messages again if the link is
     /// reliable, and otherwise lose their oldest.
