@@ -5,6 +5,7 @@ mod dependencies;
 mod loops;
 mod overrides;
 mod renamings;
+mod tail_calls;
 
 fn module(name: &str, text: &str) -> String {
     format!("---- MODULE {name} ----\n{text}\n====\n")

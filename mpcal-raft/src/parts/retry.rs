@@ -1,6 +1,6 @@
 //! The pace at which an operator's order is repeated until its effect shows.
 //!
-//! The model drops an order that it cannot carry out, and the network may lose one. Each attempt names the
+//! The model drops an order that it cannot apply, and the network may lose one. Each attempt names the
 //! configuration that it was checked against, and applies to no other, so a change takes effect at most once.
 
 use std::future::Future;

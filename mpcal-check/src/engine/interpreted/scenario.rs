@@ -1,4 +1,5 @@
-//! The search of an [`Interpreted`] model whose nodes crash, or whose links have capacities.
+//! The search of an [`Interpreted`] model whose nodes crash, whose links have capacities, or whose tail calls leave
+//! parameters behind.
 //!
 //! Searches explore such a model's TLA+ translation, as `verify` does. Simulations and trace validation keep using the
 //! archetypes.
@@ -27,21 +28,25 @@ pub(crate) fn translation_of(compilation: &Compilation) -> Result<Specification,
 impl Interpreted {
     /// Adds the scenario of `compilation`. A failure waits for the first search, so that it stops no simulation.
     pub(super) fn with_scenario(mut self, compilation: &Compilation) -> Self {
-        if !self.archetypes().runs_generated_code() {
-            let is_needed = compilation.needs_translation();
-            let translate = || translation_of(compilation).map(Box::new);
-            self.translation = match is_needed {
-                true => Some(translate()),
-                // A block that TLC cannot read has no other meaning than its archetypes.
-                false => compilation
-                    .leaves_parameters()
-                    .then(translate)
-                    .filter(Result::is_ok),
-            };
-        } else if compilation.crash_count().is_some_and(|count| count > 0) {
+        let translate = || translation_of(compilation).map(Box::new);
+        self.translation = if self.archetypes().runs_generated_code() {
+            let has_crashes = compilation.crash_count().is_some_and(|count| count > 0);
             let reason = "generated code has no crashes, so use `Interpreted::new`";
-            self.translation = Some(Err(reason.to_owned()));
-        }
+            has_crashes.then(|| Err(crash_error(reason)))
+        } else if compilation.needs_translation() {
+            Some(translate().map_err(|reason| crash_error(&reason)))
+        } else if compilation.leaves_parameters() {
+            // The archetypes can stand in for an invalid translation only if no property can see their leftovers.
+            let is_observed = self.shared.program.observes_procedures();
+            let result = translate().map_err(|reason| {
+                format!(
+                    "only the translation has the state that a tail call leaves behind: {reason}"
+                )
+            });
+            Some(result).filter(|result| result.is_ok() || is_observed)
+        } else {
+            None
+        };
         self
     }
 
@@ -50,16 +55,19 @@ impl Interpreted {
         self.translation.as_ref()?.as_deref().ok()
     }
 
-    /// Returns the system for a new search, or `Err` if that search would leave out the model's crashes.
+    /// Returns the system for a new search, or `Err` if that search needs a translation that the model lacks.
     pub(super) fn searchable(&self) -> Result<&Specification, EvalError> {
-        let Some(Err(reason)) = &self.translation else {
-            return Ok(self.specification());
-        };
-
-        Err(EvalError(format!(
-            "cannot check the crashes that `@crashes` asks for: {}\n\
-             help: to check without crashes, call `Config::crashes(0)` or set `Scenario::crashes` to 0",
-            reason.trim_end()
-        )))
+        match &self.translation {
+            Some(Err(message)) => Err(EvalError(message.clone())),
+            Some(Ok(_)) | None => Ok(self.specification()),
+        }
     }
+}
+
+fn crash_error(reason: &str) -> String {
+    format!(
+        "cannot check the crashes that `@crashes` asks for: {}\n\
+         help: to check without crashes, call `Config::crashes(0)` or set `Scenario::crashes` to 0",
+        reason.trim_end()
+    )
 }
