@@ -44,6 +44,7 @@ use crate::front::check::Rules;
 use crate::front::configuration::Configuration;
 use crate::front::imports::{self, Libraries};
 use crate::front::load::{Loader, ModuleReader};
+use crate::front::root::Wrappers;
 use crate::ir::normal::{Normal, ReadWriteSet};
 use crate::ir::origins::Origins;
 use crate::ir::overrides::Reach;
@@ -223,12 +224,22 @@ impl Compilation {
     /// Parses the model in `source` like [`new`](Self::new), with a `loader` that can report unreadable files.
     #[must_use]
     pub fn with_reader(source: Source, loader: &ModuleReader<'_>, options: Options) -> Self {
+        Self::create(source, loader, options, false)
+    }
+
+    /// Parses the model in `source`. With `is_pruned`, its wrapper modules contribute only to the constants.
+    fn create(
+        source: Source,
+        loader: &ModuleReader<'_>,
+        options: Options,
+        is_pruned: bool,
+    ) -> Self {
         #[cfg(feature = "interpret")]
         let inputs = inputs::Inputs::new(source.clone());
         #[cfg(feature = "interpret")]
         let loader: &ModuleReader<'_> = &|name| inputs.read(name, loader);
 
-        let (source, extensions) = match options.may_extend {
+        let (source, files) = match options.may_extend {
             true => on_stack(&options, || crate::front::root::find_model(source, loader)),
             false => (source, Vec::new()),
         };
@@ -236,7 +247,7 @@ impl Compilation {
         let parsed = on_stack(&options, || {
             parse(
                 &mut sources,
-                extensions,
+                Wrappers { files, is_pruned },
                 loader,
                 options.configuration.as_ref(),
             )
@@ -522,6 +533,13 @@ impl Compilation {
                 .any(|(role, name, _)| *role == Role::Property && &**name == "Termination");
             PlusCalOptions::read(self.sources.model(), out)
                 .warn_unchecked_termination(is_checked, out);
+
+            // A property may instantiate another algorithm, of which only the translation is read.
+            let modules = self.sources.files().skip(1);
+            modules
+                .filter_map(crate::syntax::stale_translation)
+                .for_each(|warning| out.push(warning));
+
             let mut checkable = self.with_properties(&operators, Reach::Tlc, out)?;
             self.configuration()?
                 .refuse_translated(&checkable.names, out);
@@ -846,7 +864,7 @@ impl Compilation {
 /// Parses the configuration, the model and all modules that it needs, and adds their files to `sources`.
 fn parse(
     sources: &mut Sources,
-    extensions: Vec<Source>,
+    wrappers: Wrappers,
     loader: &ModuleReader<'_>,
     configuration: Option<&Source>,
 ) -> QueryResult<ParsedModel> {
@@ -862,7 +880,7 @@ fn parse(
         let checked = crate::front::root::append(
             &mut module,
             block.as_ref(),
-            extensions,
+            wrappers,
             &mut configuration,
             loader,
             sources,

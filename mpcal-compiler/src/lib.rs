@@ -52,6 +52,7 @@ pub use middle::recorded;
 pub use syntax::{has_plain_algorithm, mentions_mpcal_block, syntax_diagnostics};
 pub use tools::convert::convert;
 pub use tools::format::format;
+pub use tools::violation::violation_note;
 pub use tools::{counterexample, names};
 
 #[cfg(feature = "interpret")]

@@ -5,3 +5,4 @@ pub(crate) mod convert;
 pub mod counterexample;
 pub(crate) mod format;
 pub mod names;
+pub(crate) mod violation;

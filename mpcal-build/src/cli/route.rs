@@ -198,6 +198,7 @@ impl Route<'_> {
             ));
         }
 
+        let model = model.map(Compilation::into_viewable);
         let system = Specification::new(&spec, options).map(|system| match &model {
             Some(model) => system.with_model(model, self.presentation != Presentation::Translation),
             None => system,

@@ -10,7 +10,8 @@ use std::process::{Command, Stdio};
 use mpcal_compiler::counterexample::starts_error;
 use mpcal_compiler::diagnostic::Severity;
 use mpcal_compiler::{
-    has_plain_algorithm, mentions_mpcal_block, without_deadlock, Compilation, Source, Sources,
+    has_plain_algorithm, mentions_mpcal_block, without_deadlock, Compilation, Scenario, Source,
+    Sources,
 };
 
 use super::crashes::CrashFlag;
@@ -97,6 +98,8 @@ impl Tlc {
         if is_model {
             self.translate(&root, config, &tools, format)?;
         }
+        self.translate_dependencies(config, format)?;
+
         let mut arguments = self.arguments.clone();
         if !arguments.iter().any(|a| a == "-config") {
             arguments
@@ -190,6 +193,56 @@ impl Tlc {
             &written,
             &tools.translate(model.file_name(), &written.text)?,
         )
+    }
+
+    /// Translates each PlusCal algorithm that the root module instantiates and that has no translation, and warns of
+    /// the translations that are stale.
+    fn translate_dependencies(&self, config: &Config, format: MessageFormat) -> Result<(), Exit> {
+        let read = |path: &Path| {
+            config
+                .source(path)
+                .map_err(|error| report::file_error(format, &error))
+        };
+        let spec = config.spec_compilation(read(&self.file)?, None, true);
+
+        let mut stale = spec.diagnostics();
+        stale.retain(|warning| warning.code == "stale-translation");
+        report::show(spec.sources(), &stale, format);
+        if stale
+            .iter()
+            .any(|warning| warning.severity == Severity::Error)
+        {
+            return Err(Exit::Failure);
+        }
+
+        // The specification has a translation of each algorithm that needs one, but in a form that is not for TLC.
+        for translated in spec
+            .sources()
+            .files()
+            .skip(1)
+            .filter(|file| has_plain_algorithm(file))
+        {
+            let path = Path::new(&translated.path);
+            let written = read(path)?;
+            if written.text == translated.text {
+                continue;
+            }
+
+            // The root module's configuration and crashes do not apply to this algorithm.
+            let mut alone = config.clone();
+            alone.configuration = None;
+            alone.scenario = Scenario::default();
+            let compilation =
+                report::compile(&alone, path, format, |c| c.rewritten_tla().is_some())?;
+            let update = FileUpdate {
+                path,
+                old: &written,
+                new: compilation.rewritten_tla().ok_or(Exit::Failure)?,
+                diff_label: "translated",
+            };
+            apply_update(&update, UpdateMode::Replace, format)?;
+        }
+        Ok(())
     }
 
     /// Returns the TLC arguments that select the configuration file.

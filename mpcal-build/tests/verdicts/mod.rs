@@ -3,6 +3,7 @@
 mod configured;
 mod departures;
 mod idle;
+mod refinement;
 
 /// The flags for the fast path and for the translation.
 const ROUTES: [&str; 2] = ["", "--as-tla"];

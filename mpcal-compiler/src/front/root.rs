@@ -4,6 +4,7 @@
 //! block, this pass finds the file with the block, and appends the modules in between to the model's module.
 
 mod instance;
+mod pruning;
 
 use std::collections::HashMap;
 
@@ -15,6 +16,13 @@ use crate::front::load::{load, ModuleReader, MAX_CHAIN};
 use crate::syntax;
 use crate::syntax::ast::{Block, Module, Name, Unit};
 use crate::syntax::region::{has_markers, TLA};
+
+/// The files that lead from a model to the root module, each after those that it extends.
+pub(crate) struct Wrappers {
+    pub(crate) files: Vec<Source>,
+    /// `true` to keep only the parts of them that the model's constants need.
+    pub(crate) is_pruned: bool,
+}
 
 /// Finds the file with the MPCal block, which is either `root` itself or a module that `root` extends or instantiates.
 /// Returns that file, and the files that lead from it to `root`.
@@ -99,14 +107,13 @@ impl ModelFinder<'_> {
 
 /// Merges wrapper modules, such as an `MC.tla` that extends the model, into the model's own module.
 ///
-/// `extensions` are the wrappers of `model_module`. A wrapper may also use `INSTANCE Model WITH C <- e`.
-/// Its substitutions then become overrides in `configuration`.
+/// A wrapper may also use `INSTANCE Model WITH C <- e`. Its substitutions then become overrides in `configuration`.
 ///
 /// Returns the name of the module to check. That is the last wrapper, or the model itself if there are no wrappers.
 pub(crate) fn append(
     model_module: &mut Module,
     block: Option<&Block>,
-    extensions: Vec<Source>,
+    wrappers: Wrappers,
     configuration: &mut Configuration,
     loader: &ModuleReader<'_>,
     sources: &mut Sources,
@@ -114,7 +121,8 @@ pub(crate) fn append(
 ) -> Option<Name> {
     let mut checked = model_module.name.clone();
     let mut merged: Vec<_> = model_module.name.iter().map(|name| name.text).collect();
-    for source in extensions {
+    let own_count = model_module.units.len();
+    for source in wrappers.files {
         let Some(source) = sources.add(source) else {
             continue;
         };
@@ -125,7 +133,7 @@ pub(crate) fn append(
                 let model = instance::units(model_module, block, loader, sources);
                 instance::substitute(&mut module, &instance, &model, configuration, out);
             }
-            None if is_translation => {}
+            None if is_translation || wrappers.is_pruned => {}
             None => module
                 .units
                 .iter()
@@ -144,6 +152,12 @@ pub(crate) fn append(
             model_module.units.extend(module.units);
             model_module.instantiates.extend(module.instantiates);
         }
+    }
+
+    if wrappers.is_pruned {
+        let mut added = model_module.units.split_off(own_count);
+        pruning::prune(&mut added, configuration, sources);
+        model_module.units.extend(added);
     }
     configuration.merged_modules = merged;
     checked

@@ -7,7 +7,7 @@ pub(crate) mod keywords;
 
 use std::ops::Range;
 
-use self::keywords::Keyword;
+use self::keywords::{Keyword, VIOLATION};
 use super::lex::{lex_range, TokenKind};
 use super::region::{find_region, PLUSCAL, TLA, WRAPPER};
 use crate::base::diagnostic::Diagnostics;
@@ -79,6 +79,17 @@ pub(super) fn mentions_in(file: &Source, bytes: Range<usize>) -> impl Iterator<I
             is_copy,
         }
     })
+}
+
+/// Returns each `@violation` of `file` that is directly above a definition without parameters, with that name.
+pub(crate) fn violations(file: &Source) -> impl Iterator<Item = (Span, Span)> + '_ {
+    VIOLATION
+        .find(file)
+        .filter_map(|Annotation { mention, .. }| {
+            let name = VIOLATION.declaration_of(&mention)?;
+            let rest = file.text[file.range(name).end..].trim_start();
+            rest.starts_with("==").then_some((mention.span, name))
+        })
 }
 
 /// Finds the mentions of `file`. They are whatever is not in a token, rather than whatever is in a comment, because

@@ -1,11 +1,12 @@
 //! [`Findings`], the result of `verify`, as text and as JSON.
 
+use std::path::Path;
 use std::time::Duration;
 
 use mpcal_check::liveness::Property;
 use mpcal_check::{Explanation, Failure, Report, State, Vacuity, Verdict};
 use mpcal_compiler::diagnostic::{count_of, Diagnostic};
-use mpcal_compiler::Sources;
+use mpcal_compiler::{violation_note, Sources};
 use serde_json::json;
 
 use super::assumptions::{self, Assumption};
@@ -33,6 +34,8 @@ pub(super) struct Findings {
     pub(super) is_plain: bool,
     /// The reason why the violated invariant is false in the last state of the counterexample.
     pub(super) explanation: Option<Explanation>,
+    /// The text of the violated property's `@violation` annotation.
+    pub(super) note: Option<String>,
     /// The parts of the model that were not put to the test, if the search was exhaustive and found no violation.
     pub(super) vacuity: Option<Vacuity>,
     /// The parts of the model that random walks without a violation have not reached.
@@ -74,6 +77,7 @@ impl Findings {
             shown_warnings: Vec::new(),
             is_plain: false,
             explanation: None,
+            note: None,
             vacuity: None,
             unreached: None,
             growing: Vec::new(),
@@ -118,6 +122,21 @@ impl Findings {
         findings.report.verdict =
             Verdict::Violated(Some(Failure::Step(message.into())), Vec::new());
         findings
+    }
+
+    /// Records the author's note on the violated property, which is a name of the module in the file `root`.
+    pub(super) fn add_note(&mut self, sources: &Sources, root: &Path) {
+        let property: &str = match &self.report.verdict {
+            Verdict::Violated(Some(Failure::Invariant(name) | Failure::Property(name, _)), _) => {
+                name
+            }
+            Verdict::Unmet(name, ..) => name,
+            Verdict::Violated(None | Some(Failure::Step(_) | Failure::Evaluation(..)), _)
+            | Verdict::Holds => return,
+        };
+
+        let root = sources.files().find(|file| Path::new(&file.path) == root);
+        self.note = violation_note(sources, root.unwrap_or(sources.model()), property);
     }
 
     /// Records what random walks have not reached, unless they have found a violation.
@@ -170,6 +189,9 @@ impl Findings {
             .as_ref()
             .map(diagnosis::explanation_json)
             .into();
+        if let Some(note) = &self.note {
+            json["note"] = json!(note);
+        }
         json["vacuity"] = self.vacuity.as_ref().map(diagnosis::vacuity_json).into();
         if let Some(unreached) = &self.unreached {
             json["unreached"] = diagnosis::vacuity_json(unreached);
@@ -196,7 +218,7 @@ impl Findings {
     /// Returns the line that is printed after the search statistics.
     ///
     /// If no violation was found, the line lists which properties were checked and which were not. After a deadlock, it
-    /// explains how to allow deadlocks. After any other violation, the result is empty unless the trace is missing.
+    /// explains how to allow deadlocks. After any other violation, it has the author's note, or says that the trace is missing.
     pub(super) fn outcome(&self) -> String {
         match &self.report.verdict {
             Verdict::Holds => {}
@@ -213,7 +235,10 @@ impl Findings {
                 return "help: if processes may block forever, add `CHECK_DEADLOCK FALSE` to the configuration\n"
                     .to_owned();
             }
-            Verdict::Violated(..) | Verdict::Unmet(..) => return String::new(),
+            Verdict::Violated(..) | Verdict::Unmet(..) => {
+                let line = |note: &String| format!("note: {}\n", note.replace('\n', "\n      "));
+                return self.note.iter().map(line).collect();
+            }
         }
         let (so_far, how) = if self.report.is_exhaustive() {
             ("", "checked")

@@ -358,6 +358,7 @@ impl<'r> Run<'r> {
         let flags = self.flags;
         findings.is_plain = system.processes().is_none();
         findings.explanation = system.explanation();
+        findings.add_note(system.sources(), &flags.file);
         findings.vacuity = system.vacuity(&findings.report);
         if flags.simulate && (system.guides_walks() || subject.spec.is_some()) {
             findings.add_walks(system.unreached(&findings.report));
@@ -385,10 +386,12 @@ impl<'r> Run<'r> {
                     .retain(|finding| !generated.contains(&finding.excerpt.span));
             }
             findings.shown_warnings = spec.diagnostics();
-            findings
-                .shown_warnings
-                .retain(|warning| warning.code == "stale-translation");
+        } else if let Some(model) = &subject.model {
+            findings.shown_warnings = model.diagnostics();
         }
+        findings
+            .shown_warnings
+            .retain(|warning| warning.code == "stale-translation");
 
         if !system.has_behaviour() {
             findings.remark =

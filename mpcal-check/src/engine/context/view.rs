@@ -86,6 +86,38 @@ impl ProcessView {
         Some((self.model.name(process), process.label().to_owned()))
     }
 
+    /// Returns the process and the label of a step from `before` to `after`, or `None` if no process takes that step.
+    ///
+    /// This serves an action such as `Next /\ order' = …`, whose name does not reveal the process.
+    pub(crate) fn describe_change(
+        &self,
+        before: &State,
+        after: &State,
+    ) -> Option<(String, String)> {
+        let is_actor = |at: &usize| {
+            let process = &before.processes[*at];
+            if !self.is_repeatable {
+                return *process != after.processes[*at];
+            }
+
+            let transitions = self.program().run(&before.globals, process).ways;
+            transitions.into_iter().any(|transition| {
+                let mut next = before.clone();
+                next.processes[*at] = transition.process;
+                for (global, value) in transition.globals {
+                    next.globals[usize::from(global)] = value;
+                }
+                next == *after
+            })
+        };
+
+        let actor = (0..before.processes.len())
+            .filter(|_| before != after)
+            .find(is_actor)?;
+        let process = &before.processes[actor];
+        Some((self.model.name(process), process.label().to_owned()))
+    }
+
     /// Returns the failure of the process whose step has caused `error`, if the interpreter confirms it.
     pub(crate) fn step_failure(
         &self,

@@ -329,8 +329,29 @@ impl SpecificationWorker {
             .unwrap_or((String::new(), action))
     }
 
+    /// Returns the description of the step from `state` to `next`, whose action has the description `named`.
+    pub(super) fn describe_transition(
+        &self,
+        state: &StateVector,
+        named: (String, String),
+        next: &StateVector,
+    ) -> (String, String) {
+        let by_change = || {
+            // A specification with further variables wraps the steps of all processes in an action of its own.
+            let view = self.context.shown_view()?;
+            if !named.0.is_empty() || view.map.other_variables.is_empty() {
+                return None;
+            }
+
+            let decode = |state| self.viewing(state, ProcessView::decode);
+            view.describe_change(&decode(state)?, &decode(next)?)
+        };
+        let described = self.describe_departure(state, next).or_else(by_change);
+        described.unwrap_or(named)
+    }
+
     /// Returns the description of the step from `state` to `next` if it is a departure, which runs no label's code.
-    pub(super) fn describe_departure(
+    fn describe_departure(
         &self,
         state: &StateVector,
         next: &StateVector,
@@ -677,8 +698,7 @@ impl Worker for SpecificationWorker {
         action: Action,
         next: &StateVector,
     ) -> (String, String) {
-        self.describe_departure(state, next)
-            .unwrap_or_else(|| self.describe(state, action))
+        self.describe_transition(state, self.describe(state, action), next)
     }
 
     fn components(&self, state: &StateVector) -> Vec<Component> {

@@ -14,7 +14,7 @@ use crate::ir::resolved::Model;
 use crate::syntax::annotations::keywords::{
     Claim, Keyword, CONTRACT, EDITION, KEYWORDS, SPECIALIZE,
 };
-use crate::syntax::annotations::{mentions, Mention};
+use crate::syntax::annotations::{mentions, violations, Mention};
 use crate::syntax::ast::Block;
 use crate::syntax::{contract, has_block};
 
@@ -49,6 +49,7 @@ pub(crate) fn warn(
         claims.extend(contract::claims(file));
         claims.extend(crashes::claims(file, is_compiled));
         claims.extend(resource::claims(file));
+        claims.extend(violations(file).map(|(mention, _)| mention));
         claims.extend(super::claims(file, model, block.span));
 
         for attempt in unclaimed(file, &claims, block.span) {

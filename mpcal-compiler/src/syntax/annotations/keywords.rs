@@ -52,6 +52,7 @@ keywords! {
     TYPE:       "@type:",      anywhere,           ByPass,    ": Int;",              "directly above a declaration";
     TYPE_ALIAS: "@typeAlias:", anywhere,           All,       ": id = Int;",         "in the model";
     UNINDEXED:  "@unindexed:", names,              All,       ": jobs;",             "in the model";
+    VIOLATION:  "@violation:", first_on_line,      ByPass,    ": The lock is lost.", "directly above an invariant or a property";
 }
 
 impl Keyword {

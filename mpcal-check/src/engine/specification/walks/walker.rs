@@ -571,9 +571,8 @@ impl<'s> Walker<'s> {
                     self.worker.describe_action(from, action)
                 }
             };
-            let departure = self.worker.describe_departure(from, &step.state);
             states.push(State {
-                step: departure.or(Some(name)),
+                step: Some(self.worker.describe_transition(from, name, &step.state)),
                 ..State::of(&self.worker, None, &step.state)
             });
         }
