@@ -13,6 +13,7 @@ pub(super) mod exploration;
 pub(super) mod fault;
 pub(super) mod generated;
 pub(super) mod idle;
+mod inboxes;
 mod initial;
 pub(super) mod inputs;
 mod limitation;

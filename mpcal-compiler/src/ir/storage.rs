@@ -7,9 +7,11 @@
 pub(crate) mod claims;
 pub(crate) mod crash;
 pub(crate) mod disk;
+pub(crate) mod inboxes;
 pub(crate) mod termination;
 pub(crate) mod uses;
 
+use self::inboxes::{InboxPattern, InboxRead};
 use self::uses::Access;
 use super::contract::CrashRule;
 use super::normal::Normal;
@@ -45,6 +47,8 @@ pub(crate) struct ParameterStorage<'m> {
     /// `true` for a resource that a crash resets, and whose macro has no [other effect](OnCrash).
     is_volatile_resource: bool,
     pub(crate) accesses: Vec<Access<'m>>,
+    /// The reads of a link with one index, if one of them is [computed](Self::computed_inbox).
+    inbox_reads: Vec<InboxRead<'m>>,
 }
 
 /// The kind of resource that holds a parameter's state.
@@ -82,6 +86,8 @@ impl<'m> ProcessStorage<'m> {
         let archetype = &model.archetypes[process.archetype.index()];
         let is_durable = |id: VariableId| model.variable(id).is_durable;
 
+        let fixed = uses::fixed_variables(model, normal, process.archetype);
+
         let mut parameters = Vec::new();
         for ((&parameter, argument), mapping) in archetype
             .parameters
@@ -108,7 +114,7 @@ impl<'m> ProcessStorage<'m> {
                 && mapping.is_some_and(|id| model.contract_of(id).crash == Some(CrashRule::Resets));
 
             let accesses = uses::accesses(model, normal, process.archetype, parameter);
-            parameters.push(ParameterStorage {
+            let mut storage = ParameterStorage {
                 parameter,
                 global,
                 index_count,
@@ -116,7 +122,12 @@ impl<'m> ProcessStorage<'m> {
                 backing,
                 is_volatile_resource,
                 accesses,
-            });
+                inbox_reads: Vec::new(),
+            };
+            if index_count == 1 && storage.computed_inbox(&fixed).is_some() {
+                storage.inbox_reads = inboxes::reads(model, normal, process, parameter, &fixed);
+            }
+            parameters.push(storage);
         }
 
         Self {
@@ -128,7 +139,7 @@ impl<'m> ProcessStorage<'m> {
                 .copied()
                 .filter(|local| is_durable(*local))
                 .collect(),
-            fixed: uses::fixed_variables(model, normal, process.archetype),
+            fixed,
             parameters,
             has_lost_disk: false,
         }
@@ -193,7 +204,7 @@ impl<'m> ParameterStorage<'m> {
         self.backing.standard()?.delivery()
     }
 
-    /// Returns an index at which the process may read any inbox of a link. Returns `None` if the indices of its reads
+    /// Returns an index of a link that the process computes while it runs. Returns `None` if the indices of its reads
     /// are all fixed, or all start with `self`.
     pub(crate) fn computed_inbox(&self, fixed: &[VariableId]) -> Option<&'m Expr> {
         if self.delivery().is_none() || self.keys(fixed).is_some() {
@@ -210,6 +221,24 @@ impl<'m> ParameterStorage<'m> {
             .filter_map(|access| access.indices.first().copied())
             .filter(|index| !is_own(index));
         foreign.min_by_key(|index| uses::is_fixed(index, fixed))
+    }
+
+    /// Returns the patterns that cover all reads of a link with a [computed](Self::computed_inbox) index. Returns `None`
+    /// if there is no such index, or if a read matches no pattern.
+    pub(crate) fn inbox_patterns(&self) -> Option<Vec<&InboxPattern<'m>>> {
+        let patterns = self.inbox_reads.iter().map(|read| read.pattern.as_ref());
+        let patterns: Option<Vec<_>> = patterns.collect();
+        patterns.filter(|patterns| !patterns.is_empty())
+    }
+
+    /// Returns a computed index that matches no pattern, so that the process may read any inbox.
+    pub(crate) fn arbitrary_inbox(&self, fixed: &[VariableId]) -> Option<&'m Expr> {
+        if self.inbox_reads.is_empty() {
+            return self.computed_inbox(fixed);
+        }
+
+        let unmatched = self.inbox_reads.iter().find(|read| read.pattern.is_none());
+        unmatched.map(|read| read.index)
     }
 
     /// Returns the indices of each entry that lives on the process's node. Returns `None` if the parameter has no

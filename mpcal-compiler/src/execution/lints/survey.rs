@@ -11,7 +11,7 @@ use crate::execution::interpreter::context::EvalContext;
 use crate::execution::interpreter::fault::Eval;
 use crate::execution::interpreter::program::Program;
 use crate::ir::production::is_known_at_start;
-use crate::ir::storage::claims::Part;
+use crate::ir::storage::claims::{Claim, Part};
 use crate::ir::storage::ProcessStorage;
 use crate::ir::trees::Trees;
 use crate::middle::infer::TypedModel;
@@ -126,7 +126,7 @@ impl Survey {
             let context = EvalContext::new(program, state.globals.clone(), process.clone());
 
             for claim in storage.claims(&all) {
-                for key in keys(&context, &claim.part, &process.id) {
+                for key in keys(&context, &claim, &process.id) {
                     let process = survey.processes.len();
                     let variable = name_of(claim.global);
                     survey.claims.push(SurveyedClaim {
@@ -157,11 +157,15 @@ impl Survey {
     }
 }
 
-/// Evaluates the keys of `part` for the process `id`. As on a node, an index that has no value claims nothing.
-fn keys(context: &EvalContext<'_>, part: &Part<'_, '_>, id: &Value) -> Vec<Option<Value>> {
-    match part {
+/// Evaluates the keys of `claim` for the process `id`. As on a node, an index that has no value claims nothing.
+fn keys(context: &EvalContext<'_>, claim: &Claim<'_, '_>, id: &Value) -> Vec<Option<Value>> {
+    match &claim.part {
         Part::Whole | Part::AllInboxes => vec![None],
         Part::OwnInboxes { .. } => vec![Some(id.clone())],
+        Part::MatchingInboxes(patterns) => {
+            let indices = context.matching_inboxes(claim.global, patterns);
+            indices.into_iter().map(Some).collect()
+        }
         Part::Entries(keys) => {
             let values = keys.iter().filter_map(|key| match key {
                 [index] => context.eval(index).ok(),

@@ -1,6 +1,7 @@
 //! The lint `computed-inbox`: a process reads a link at a computed index, and the inbox may be on another node.
 //!
-//! The only reader of a link has all its inboxes, so it may compute any index.
+//! The only reader of a link has all its inboxes, so it may compute any index. Other readers have the inboxes that
+//! match the fixed components of a tuple.
 
 use std::collections::HashSet;
 
@@ -22,7 +23,7 @@ pub(crate) fn warn_computed_inboxes(model: &Model, normal: &Normal, out: &mut Di
     let mut reported = HashSet::new();
     for reader in &all {
         for link in &reader.parameters {
-            let Some((index, global)) = link.computed_inbox(&reader.fixed).zip(link.global) else {
+            let Some((index, global)) = link.arbitrary_inbox(&reader.fixed).zip(link.global) else {
                 continue;
             };
             let Some(rival) = reader.other_reader(&all, global) else {
@@ -40,7 +41,7 @@ pub(crate) fn warn_computed_inboxes(model: &Model, normal: &Normal, out: &mut Di
                 Diagnostic::warning("computed-inbox", index.span, message)
                     .because("a node must know its inboxes when it starts, but the process computes an index later")
                     .and(rival.process.span, "another process of this declaration also reads the link")
-                    .help("start the index with `self`, as in `<<self, shard>>`, or give the reader its own link"),
+                    .help("make `self` a component of the index, as in `<<self, shard>>`, or give the reader its own link"),
             );
         }
     }

@@ -2,6 +2,7 @@
 //!
 //! Two processes share a node if their claims overlap and one of them changes that part.
 
+use super::inboxes::InboxPattern;
 use super::{Backing, Delivery, ParameterStorage, ProcessStorage};
 use crate::ir::resolved::{Expr, ExprKind, Initial, VariableId};
 
@@ -20,6 +21,8 @@ pub(crate) enum Part<'s, 'm> {
     Entries(Vec<&'s [&'m Expr]>),
     /// Every inbox of a link.
     AllInboxes,
+    /// The inboxes whose index matches one of the patterns.
+    MatchingInboxes(Vec<&'s InboxPattern<'m>>),
     /// The inboxes whose first index is the process's id, or a tuple that starts with it.
     OwnInboxes {
         index_count: usize,
@@ -48,6 +51,12 @@ impl<'m> ProcessStorage<'m> {
                 claims.push(Claim {
                     global,
                     part: Part::AllInboxes,
+                    is_written: true,
+                });
+            } else if let Some(patterns) = parameter.inbox_patterns() {
+                claims.push(Claim {
+                    global,
+                    part: Part::MatchingInboxes(patterns),
                     is_written: true,
                 });
             } else if parameter.delivery().is_some() {
@@ -86,10 +95,14 @@ impl<'m> ProcessStorage<'m> {
     }
 
     /// Returns a declaration among `all` with another process that reads `global`, which this process reads.
-    pub(crate) fn other_reader<'a>(&self, all: &'a [Self], global: VariableId) -> Option<&'a Self> {
+    pub(crate) fn other_reader<'a>(
+        &self,
+        all: impl IntoIterator<Item = &'a Self>,
+        global: VariableId,
+    ) -> Option<&'a Self> {
         let is_set = matches!(self.process.selves, Initial::Element(_));
         let mut others = all
-            .iter()
+            .into_iter()
             .filter(|other| is_set || !std::ptr::eq(other.process, self.process));
         others.find(|other| {
             other

@@ -79,6 +79,22 @@ impl Usage {
         self.join_link(plan, inboxes);
     }
 
+    fn add_matching(&mut self, components: Option<&[Option<Value>]>) {
+        let matches = |index: &&Value| {
+            let (Value::Seq(items), Some(components)) = (index, components) else {
+                return false;
+            };
+            let mut pairs = components.iter().zip(items.iter());
+            components.len() == items.len()
+                && pairs.all(|(wanted, item)| wanted.as_ref().is_none_or(|it| it == item))
+        };
+
+        let keys = self.keys.get_or_insert_default();
+        keys.extend(self.domain.iter().filter(matches).cloned());
+        keys.sort();
+        keys.dedup();
+    }
+
     fn survey_broadcast(&self, plan: &mut Plan) {
         plan.links.entry(self.target.channel()).or_default();
         self.join_link(plan, Vec::new());
@@ -169,6 +185,13 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     /// Declares that the process may read any inbox in the [domain](Self::domain) of a link.
     pub fn anywhere(self) -> Self {
         self.node.declare_computed_reader(&self.usage);
+        self
+    }
+
+    /// Declares that the process reads the inboxes in the [domain](Self::domain) whose indices are tuples with the given
+    /// `components`. `None` matches any value. The process cannot use a pattern that has no value without failing.
+    pub fn matching(mut self, components: impl FnOnce() -> Eval<Vec<Option<Value>>>) -> Self {
+        self.usage.add_matching(components().ok().as_deref());
         self
     }
 

@@ -3,12 +3,16 @@
 //! A node evaluates either only if it has the necessary constants anyway, so that no checker-only constant becomes an
 //! argument of `Constants::for_production`.
 
+use std::collections::HashSet;
+
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
 use super::{Instance, Slot};
+use crate::back::rust::expression::rust;
 use crate::back::rust::{production, Emitter};
 use crate::ir::resolved::{Expr, ExprKind, Initial};
+use crate::ir::storage::inboxes::InboxPattern;
 use crate::ir::types::Type;
 
 impl Emitter<'_> {
@@ -21,11 +25,7 @@ impl Emitter<'_> {
         all: &[Instance<'_>],
     ) -> TokenStream {
         let inboxes = self.inboxes(instance, slot);
-        let storage = &instance.storage;
-        let computed = storage
-            .parameter(slot.parameter)
-            .and_then(|link| link.computed_inbox(&storage.fixed));
-        let anywhere = computed.map(|_| quote!(anywhere().));
+        let computed = self.computed_inboxes(instance, slot, all);
 
         let types = self.link_of(slot, all).0;
         let delivery = slot.delivery();
@@ -33,8 +33,68 @@ impl Emitter<'_> {
             .capacity(slot)
             .map(|capacity| self.owned(capacity, &Type::Int, &instance.scope))
         {
-            Some(capacity) => quote!(#inboxes #anywhere bounded_link::<#types>(|| Ok(#capacity))),
-            None => quote!(#inboxes #anywhere #method::<#types>(#delivery)),
+            Some(capacity) => quote!(#inboxes #computed bounded_link::<#types>(|| Ok(#capacity))),
+            None => quote!(#inboxes #computed #method::<#types>(#delivery)),
+        }
+    }
+
+    /// Generates the calls that declare the inboxes of a process that computes an index while it runs.
+    fn computed_inboxes(
+        &self,
+        instance: &Instance<'_>,
+        slot: &Slot<'_>,
+        all: &[Instance<'_>],
+    ) -> Option<TokenStream> {
+        let storage = &instance.storage;
+        let link = storage.parameter(slot.parameter)?;
+        link.computed_inbox(&storage.fixed)?;
+
+        // The only reader of a link has all its inboxes.
+        let others = all.iter().map(|other| &other.storage);
+        let rival = link
+            .global
+            .and_then(|global| storage.other_reader(others, global));
+        let patterns = rival.and(link.inbox_patterns());
+        let calls = patterns.and_then(|patterns| {
+            let calls = patterns.iter().map(|it| self.matching(instance, it));
+            calls.collect::<Option<Vec<_>>>()
+        });
+        let Some(mut calls) = calls else {
+            return Some(quote!(anywhere().));
+        };
+
+        let mut seen = HashSet::new();
+        calls.retain(|call| seen.insert(call.to_string()));
+        Some(quote!(#(#calls.)*))
+    }
+
+    /// Generates the call that declares the inboxes of `pattern`. Returns `None` if it mentions a variable that may be
+    /// unassigned.
+    fn matching(&self, instance: &Instance<'_>, pattern: &InboxPattern<'_>) -> Option<TokenStream> {
+        let scope = &instance.scope;
+        let dynamic = |e: &Expr| {
+            let is_known = e.variables().iter().all(|id| scope.names.contains_key(id));
+            is_known.then(|| {
+                let t = self.type_of(e);
+                let rust_type = self.rust_type(&t);
+                let value = self.by_ref(e, &t, scope);
+                rust!(<#rust_type as rt::Data>::to_value(#value))
+            })
+        };
+
+        match pattern {
+            InboxPattern::Index(e) => {
+                let index = dynamic(e)?;
+                Some(quote!(try_at(|| Ok(#index))))
+            }
+            InboxPattern::Tuple(parts) => {
+                let component = |part: &Option<&Expr>| match part {
+                    Some(e) => dynamic(e).map(|value| quote!(Some(#value))),
+                    None => Some(quote!(None)),
+                };
+                let components: Vec<_> = parts.iter().map(component).collect::<Option<_>>()?;
+                Some(quote!(matching(|| Ok(::std::vec![#(#components),*]))))
+            }
         }
     }
 

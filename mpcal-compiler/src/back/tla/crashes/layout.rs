@@ -4,8 +4,10 @@
 //! written `<<"x">>` for a whole variable, and `<<"x", i>>` for an entry or an inbox.
 
 use super::{union, union_over, CrashPrinter, Instance};
+use crate::back::pluscal::expr::ATOM;
 use crate::back::pluscal::pretty::{conditional, group, hang, list, FILL, LINE};
 use crate::ir::storage::claims::{Claim, Part};
+use crate::ir::storage::inboxes::InboxPattern;
 use crate::ir::storage::ProcessStorage;
 
 /// A function that lists claims of a process, given the storage of all instances.
@@ -120,6 +122,27 @@ impl<'a> CrashPrinter<'a> {
         union(sets)
     }
 
+    /// Returns the condition that `index` matches `pattern` for the process `self`.
+    fn matches(
+        &mut self,
+        instance: &Instance<'_>,
+        index: &str,
+        pattern: &InboxPattern<'_>,
+    ) -> String {
+        let mut operand = |e| self.at_start(e, Some(instance)).as_operand(ATOM);
+        let parts = match pattern {
+            InboxPattern::Index(e) => return format!("{index} = {}", operand(*e)),
+            InboxPattern::Tuple(parts) => parts,
+        };
+
+        let positions: Vec<_> = (1..=parts.len()).map(|at| at.to_string()).collect();
+        let mut tests = vec![format!("DOMAIN {index} = {{{}}}", positions.join(", "))];
+        for (position, part) in positions.iter().zip(parts) {
+            tests.extend(part.map(|e| format!("{index}[{position}] = {}", operand(e))));
+        }
+        format!("({})", tests.join(" /\\ "))
+    }
+
     /// Returns the set of the parts that `claim` covers for the process `self`.
     fn parts(&mut self, instance: &Instance<'_>, claim: &Claim<'_, '_>) -> String {
         let variable = self.variable(claim.global);
@@ -144,6 +167,22 @@ impl<'a> CrashPrinter<'a> {
                 let link = self.initial_value(claim.global).unwrap_or(variable);
                 let inboxes = self.entries(&link, 1);
                 inboxes.union(format!("{{{}}}", inboxes.key(&name)))
+            }
+            Part::MatchingInboxes(patterns) => {
+                let link = self.initial_value(claim.global).unwrap_or(variable);
+                let inboxes = self.entries(&link, 1);
+
+                let mut tests = Vec::new();
+                for pattern in patterns {
+                    let test = self.matches(instance, &inboxes.indices[0], pattern);
+                    if !tests.contains(&test) {
+                        tests.push(test);
+                    }
+                }
+                inboxes.union(conditional(
+                    &[(tests.join(" \\/ "), format!("{{{}}}", inboxes.key(&name)))],
+                    "{}",
+                ))
             }
             Part::OwnInboxes {
                 index_count,

@@ -80,6 +80,10 @@ fn places(context: &EvalContext<'_>, claim: &Claim<'_, '_>, is_single: bool) -> 
             keys.retain(|key| value_at(&key[0], &Value::Int(1)).is_ok_and(|first| first == id));
             keys
         }
+        Part::MatchingInboxes(patterns) => {
+            let indices = context.matching_inboxes(claim.global, patterns);
+            indices.into_iter().map(|index| vec![index]).collect()
+        }
         Part::Entries(keys) => keys
             .iter()
             .filter_map(|key| key.iter().map(|index| context.eval(index).ok()).collect())
