@@ -31,6 +31,7 @@
 
 mod aliasing;
 mod backup;
+mod choices;
 mod cluster;
 mod definition;
 mod embedded;
@@ -94,7 +95,7 @@ pub use crate::exec::probe::Activity;
 use crate::host::Boxed;
 pub use crate::txn::explanation::{BlockedPath, Obstacle};
 use crate::txn::mapping::MappingMacro;
-use crate::value::Data;
+use crate::value::{Data, Value};
 
 /// The future of a program's service or call. It is implemented for every suitable `async` block.
 pub trait Task<T>: Future<Output = Result<T, BoxError>> + Send + 'static {}
@@ -172,6 +173,30 @@ impl<M: Wiring> Deployment<M> {
     ) -> Self {
         let argument: Argument<I, T> = Box::new(value);
         self.edit().bindings.set_argument(name, Arc::new(argument));
+        self
+    }
+
+    #[must_use]
+    pub fn initial_global(mut self, variable: &'static str, value: impl Data) -> Self {
+        let value = value.to_value();
+        let setters = &mut self.edit().bindings.setters;
+        setters.insert(None, variable, Arc::new(move |_| value.clone()));
+        self
+    }
+
+    #[must_use]
+    pub fn initial_local<I: Data, T: Data>(
+        mut self,
+        process: &'static str,
+        variable: &'static str,
+        value: impl Fn(&I) -> T + Send + Sync + 'static,
+    ) -> Self {
+        let setter = move |id: Option<&Value>| {
+            let id = id.and_then(|id| I::from_value(id).ok());
+            value(&id.expect("a `set_` method has the type of its process's id")).to_value()
+        };
+        let setters = &mut self.edit().bindings.setters;
+        setters.insert(Some(process), variable, Arc::new(setter));
         self
     }
 
@@ -290,7 +315,8 @@ impl<M: Wiring> Deployment<M> {
     /// or after the declaration alone if it runs all of its instances.
     ///
     /// # Errors
-    /// Fails if a constant has no value, or if an `ASSUME` of the model does not hold.
+    /// Fails if a constant has no value, if an `ASSUME` of the model does not hold, or if a chosen initial value is not in
+    /// its set.
     pub fn loopback(&self, base_port: u16) -> Result<Cluster<M::Constants>> {
         self.definition.loopback(base_port).map(Cluster::typed)
     }

@@ -9,7 +9,7 @@
 pub use crate::__builder as builder;
 pub use crate::compat::{model_hash, ModelHash};
 pub use crate::deploy::{self, wiring};
-pub use crate::exec::initial::initial;
+pub use crate::exec::initial::{initial, AnyElement, InitialChoice};
 pub use crate::resource::{Hears, Says, Shared};
 pub use crate::standard;
 pub use crate::txn::choices;

@@ -40,6 +40,7 @@ mod expr;
 mod expression;
 mod idioms;
 mod indexes;
+mod initial_choice;
 mod interface;
 mod intrinsics;
 mod kinds;

@@ -164,7 +164,7 @@ struct Layout {
 
 impl Layout {
     fn new(definition: &Definition, cluster: AnyCluster) -> Result<Self> {
-        let (plan, _) = definition.survey(&cluster.constants)?;
+        let (plan, _) = definition.survey(&cluster.constants, &cluster.settings.initial)?;
         let placement = plan.place(&cluster.nodes, &cluster.settings)?;
         Ok(Self {
             model: definition.model.name,

@@ -12,6 +12,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::choices::GivenValues;
 use super::error::{list, Error, Result};
 use super::model::{typed, AnyConstants};
 use crate::host::Address;
@@ -104,6 +105,7 @@ pub struct Settings {
     /// The settings of single resources. A key is the name of a parameter or variable, or the `NAME` of a
     /// `bind_NAME` method. Links and leases are configured by variable only, because all their ends must agree.
     pub resources: BTreeMap<String, ResourceSettings>,
+    pub(super) initial: GivenValues,
 }
 
 /// The reaction of a node that returns without its log. A node with an old copy of its log always stops.
@@ -160,6 +162,7 @@ impl Default for Settings {
             log: WalConfig::default(),
             failure_detector: FailureDetectorConfig::default(),
             resources: BTreeMap::new(),
+            initial: GivenValues::default(),
         }
     }
 }

@@ -7,11 +7,12 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use super::aliasing;
+use super::choices::GivenValues;
 use super::cluster::{AnyCluster, NodeSpec, Settings};
 use super::error::{self, BoxError, Error, Result};
 use super::model::{AnyConstants, AnyModel, Source};
 use super::node::NodeCore;
-use super::plan::Plan;
+use super::plan::{Fault, Plan};
 use super::wiring::{Bindings, Console, Launches, Mode, NodeWiring, Start};
 use crate::base::identity::Identity;
 use crate::host::{log_warning, Boxed};
@@ -62,13 +63,20 @@ impl Definition {
 
     pub(super) fn loopback(&self, base_port: u16) -> Result<AnyCluster> {
         let constants = self.own_constants()?;
-        let (plan, _) = self.survey(&constants)?;
+        let (plan, _) = self.survey(&constants, &GivenValues::default())?;
         Ok(AnyCluster::of(constants, plan.loopback(base_port)?))
     }
 
     pub(super) fn read_constants(&self, source: Source<'_, '_>) -> Result<AnyConstants> {
         let base = self.constants.clone().or_else(self.model.checked);
-        (self.model.constants)(source, base.as_ref())
+        let constants = (self.model.constants)(source, base.as_ref())?;
+        if !self.bindings.is_in_memory {
+            return Ok(constants);
+        }
+
+        (self.model.derive_checker_only)(&constants).map_err(|error| {
+            Error::from(error).about("cannot evaluate the checker-only constants for `in_memory`")
+        })
     }
 
     /// Returns the constants that the program has set, or else those of the model's configuration.
@@ -78,23 +86,39 @@ impl Definition {
             .map_or_else(|| self.read_constants(Source::Defaults), Ok)
     }
 
-    /// Checks the model's assumptions, and finds out what each process needs.
-    pub(super) fn survey(&self, constants: &AnyConstants) -> Result<(Plan, Identity)> {
+    /// Checks the model's assumptions, chooses the initial values, and finds out what each process needs.
+    pub(super) fn survey(
+        &self,
+        constants: &AnyConstants,
+        initial: &GivenValues,
+    ) -> Result<(Plan, Identity), Fault> {
         let identity = (self.model.identify)(constants)
             .map_err(|error| Error::from(error).about("invalid constants"))?;
         let mut plan = Plan {
             is_strict: self.model.edition >= 2,
             ..Plan::default()
         };
-        (self.model.wire)(
+        plan.choices.given = initial.clone();
+
+        let wired = (self.model.wire)(
             constants,
             &mut NodeWiring::new(Mode::Survey(&mut plan), &self.bindings),
-        )?;
+        );
+        wired.map_err(|error| {
+            plan.choices
+                .rejection
+                .take()
+                .unwrap_or_else(|| error.into())
+        })?;
+        #[cfg(feature = "deploy")]
+        plan.check_given_values()?;
+        let identity = plan.choices.identify(identity);
+
         if plan.processes.is_empty() {
-            return Err(Error::new(format!(
-                "`{}` has no instance of an archetype to run",
-                self.model.name
-            )));
+            let name = self.model.name;
+            return Err(
+                Error::new(format!("`{name}` has no instance of an archetype to run")).into(),
+            );
         }
         plan.stored_names.clone_from(&self.bindings.stored_names);
         plan.check_stored_names()?;
@@ -121,7 +145,7 @@ impl Definition {
 
     /// Checks everything that can be checked before a node starts.
     pub(super) fn check(&self, cluster: &AnyCluster) -> Result<(Arc<Plan>, Identity)> {
-        let (plan, identity) = self.survey(&cluster.constants)?;
+        let (plan, identity) = self.survey(&cluster.constants, &cluster.settings.initial)?;
         check_plan(&plan, &cluster.nodes, &cluster.settings)?;
         Ok((Arc::new(plan), identity))
     }

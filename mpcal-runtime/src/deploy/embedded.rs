@@ -7,6 +7,7 @@ use std::any::Any;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::choices::GivenValues;
 use super::cluster::AnyCluster;
 use super::definition::Definition;
 use super::error::{BoxError, Error, Result};
@@ -34,7 +35,7 @@ impl Definition {
     /// Surveys the model as a part of the model whose plan is `outer`.
     pub(super) fn survey_embedded(self: Arc<Self>, outer: &Plan) -> Result<EmbeddedModel> {
         let constants = self.own_constants()?;
-        let (plan, identity) = self.survey(&constants)?;
+        let (plan, identity) = self.survey(&constants, &GivenValues::default())?;
         super::aliasing::check(&plan.aliases)?;
         let partners = partners(&plan, outer)?;
 

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr};
 
 use super::aliasing::Alias;
+use super::choices::Choices;
 use super::cluster::{name_with_id, NodeSpec, ResourceSettings, Settings};
 use super::embedded::EmbeddedModel;
 use super::error::{list, Error, Result};
@@ -56,6 +57,7 @@ pub(super) struct Plan {
     /// The constant of each open set, by the name of its process declaration.
     pub(super) open_sets: BTreeMap<&'static str, &'static str>,
     pub(super) embedded: Vec<EmbeddedModel>,
+    pub(super) choices: Choices,
     /// The opaque sets of the model and of its embedded models.
     pub(super) opaque_sets: Vec<SetDescription>,
 }
@@ -90,10 +92,29 @@ pub(super) struct Fault {
     allow(dead_code, reason = "only a cluster file has lines")
 )]
 pub(super) enum Site {
-    Name { node: usize },
-    Address { node: usize },
-    Process { node: usize, item: usize },
+    Name {
+        node: usize,
+    },
+    Address {
+        node: usize,
+    },
+    Process {
+        node: usize,
+        item: usize,
+    },
     Resource(String),
+    Constants,
+    /// The entry of `[initial]` whose key has these parts.
+    Initial(Vec<String>),
+}
+
+impl From<Error> for Fault {
+    fn from(error: Error) -> Self {
+        Self {
+            site: Site::Constants,
+            message: error.to_string(),
+        }
+    }
 }
 
 impl From<Fault> for Error {

@@ -91,8 +91,8 @@ impl Definition {
             )),
             Command::PrintCluster { base_port } => {
                 let cluster = self.loopback(base_port)?;
-                self.check(&cluster)?;
-                print(&file::print(&self.model, &cluster)?)
+                let (plan, _) = self.check(&cluster)?;
+                print(&file::print(&self.model, &cluster, &plan.choices)?)
             }
             Command::All { data, remedies } => {
                 // Declared first, so that the directory is removed after the runtime has stopped.

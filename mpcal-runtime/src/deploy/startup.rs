@@ -167,9 +167,12 @@ impl Startup<'_> {
             identity,
             ..
         } = self;
-        let constants = (!plan.open_sets.is_empty())
+        let mut constants = (!plan.open_sets.is_empty())
             .then(|| membership::constant_values(&definition.model, &cluster.constants))
             .transpose()?;
+        if let Some(constants) = &mut constants {
+            plan.choices.share(constants);
+        }
 
         let model = definition.model.name;
         let name = &cluster.nodes[index].name;
@@ -238,8 +241,12 @@ impl Startup<'_> {
         wire(&core, &mut launches)?;
         core.open_shards(&mut |shard| wire(shard, &mut launches))?;
         core.store_replicated()?;
+        let choices = core.check_choices()?;
         let obsolete = core.check_orphans()?;
         core.set_log_paused(false);
+        if let Some(record) = choices {
+            record.store().await?;
+        }
         identity::establish(&core).await?;
 
         if let Some(wal) = core.opened_wal() {

@@ -30,6 +30,7 @@ pub use self::locals::DurableLocals;
 pub(super) use self::standard::{service_factory, ServiceFactory};
 pub use self::variables::Variable;
 use super::aliasing::{Alias, Provider};
+use super::choices::Setters;
 use super::cluster::ResourceSettings;
 use super::error::{BoxError, Error, Result};
 use super::library::{LibraryResource, ResourceContext};
@@ -69,14 +70,20 @@ pub trait Wiring: Model<Constants: Any + Clone> {
     /// The sets whose elements are bound to Rust types.
     const OPAQUE_SETS: &'static [SetDescription] = &[];
 
-    /// Returns the constants of the model's configuration, or `None` if it lacks one that production uses.
+    /// Returns the constants of the model's configuration, or `None` unless it has a literal for each that production uses.
     fn checked() -> Option<Self::Constants>;
 
-    /// Reads the constants from `source`. A constant that `source` lacks has its value in `base`.
+    /// Reads the constants from `source`. A constant that `source` lacks has its value in `base`, or else that of the
+    /// model's configuration.
     fn constants(
         source: &mut impl ConstantSource,
         base: Option<&Self::Constants>,
     ) -> Result<Self::Constants>;
+
+    /// Evaluates the checker-only constants that the configuration replaces with operators, for mapping macros in memory.
+    fn derive_checker_only(_: &mut Self::Constants) -> Eval<()> {
+        Ok(())
+    }
 
     /// Checks the model's assumptions, and returns the identity of a cluster with these constants.
     fn identify(constants: &Self::Constants) -> Eval<Identity>;
@@ -89,6 +96,14 @@ pub trait Wiring: Model<Constants: Any + Clone> {
 pub trait ConstantSource {
     /// Returns the value of the constant `name`, which is `base` by default.
     fn value<T: Data>(&mut self, name: &'static str, base: Option<&T>) -> Result<T>;
+
+    /// Returns the value of a constant that the configuration replaces with an operator, which `default` evaluates.
+    fn derived<T: Data>(
+        &mut self,
+        name: &'static str,
+        base: Option<&T>,
+        default: impl FnOnce() -> Eval<T>,
+    ) -> Result<T>;
 
     /// Returns the value of a constant that only Rust code can give.
     fn operator<T: Clone>(&mut self, name: &'static str, base: Option<&T>) -> Result<T> {
@@ -144,6 +159,7 @@ pub(super) struct Bindings {
     pub(super) services: BTreeMap<&'static str, Arc<dyn Any + Send + Sync>>,
     /// The [`Argument`] of each `set_` method that was called.
     pub(super) arguments: BTreeMap<&'static str, Arc<dyn Any + Send + Sync>>,
+    pub(super) setters: Setters,
     /// The bindings of the `Requests` that are not paired with their `Replies`.
     pub(super) unpaired: BTreeSet<&'static str>,
     /// The [patterns](super::stored) that the program replaces, each with its replacement.
@@ -329,6 +345,7 @@ impl<'a> ProcessWiring<'_, 'a> {
         match &mut self.node.mode {
             Mode::Survey(plan) => {
                 plan.durable.insert(pattern);
+                plan.choices.durable_processes.insert(self.position);
                 Ok(None)
             }
             Mode::Start(Start { core, .. }) => Ok(Some((

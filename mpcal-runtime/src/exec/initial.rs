@@ -67,6 +67,24 @@ pub fn initial<T: Data>(set: &Set<T>) -> Eval<T> {
         .ok_or_else(|| EvalError("a variable starts in an empty set".to_owned()))
 }
 
+/// A source of the initial values of the variables that are declared with `\in`.
+pub trait InitialChoice {
+    /// Returns the element of `set` with which `variable` starts.
+    ///
+    /// # Errors
+    /// Fails if `set` is empty, or lacks the value that was asked for.
+    fn choose<T: Data>(&mut self, variable: &'static str, set: &Set<T>) -> Eval<T>;
+}
+
+/// The choice outside a deployment, which is that of [`initial`].
+pub struct AnyElement;
+
+impl InitialChoice for AnyElement {
+    fn choose<T: Data>(&mut self, _: &'static str, set: &Set<T>) -> Eval<T> {
+        initial(set)
+    }
+}
+
 /// A guard that sets the thread-local [`CHOICES`] while one initial state is built. Dropping the guard clears the
 /// thread-local, even after an error or a panic.
 struct ChooserGuard(());

@@ -189,7 +189,8 @@ impl<'m> Emitter<'m> {
         let state = self.state(n, !scope.instances.is_empty());
         let frames = self.frames(&scope.instances);
         let parameters = self.parameters(ArchetypeId(n as u32));
-        let new = self.constructor(n, &parameters, &scope, constants.is_some(), &set_values);
+        let (new, initialize) =
+            self.constructor(n, &parameters, &scope, constants.is_some(), &set_values);
         let builder = self.builder(ArchetypeId(n as u32));
         let self_rust = self.rust_type(&self.types.selves[n]);
         let Parameters {
@@ -225,6 +226,7 @@ impl<'m> Emitter<'m> {
                     #(#methods)*
                 }
 
+                #initialize
                 #macro_call
                 #builder
             }
@@ -472,6 +474,8 @@ impl<'m> Emitter<'m> {
 
     /// Generates the archetype's `new`. `keeps_constants` is `true` if the struct has a `constants` field. `sets`
     /// initializes the fields for constant sets.
+    ///
+    /// If the archetype [has choices](Self::has_choices), `new` calls the function `initialize`, which is the second result.
     fn constructor(
         &self,
         n: usize,
@@ -479,7 +483,7 @@ impl<'m> Emitter<'m> {
         scope: &Scope,
         keeps_constants: bool,
         sets: &[TokenStream],
-    ) -> TokenStream {
+    ) -> (TokenStream, Option<TokenStream>) {
         let id = &self.temporaries.id;
         let self_type = &self.types.selves[n];
         let self_rust = self.rust_type(self_type);
@@ -505,18 +509,18 @@ impl<'m> Emitter<'m> {
         );
         let first = self.normal.archetypes[n].sections.first();
         let first = first.map_or_else(|| ident("Done"), |s| scope.labels[&s.label].clone());
-        let value_parameters = value_parameters
+        let value_parameters: Vec<_> = value_parameters
             .into_iter()
-            .map(|v| self.name(&self.model.variable(v).name));
+            .map(|v| self.name(&self.model.variable(v).name))
+            .collect();
         let stack = (!scope.instances.is_empty()).then(|| quote!(, stack: Vec::new()));
         let constants = keeps_constants.then(|| quote!(constants: constants.clone(),));
-        quote! {
-            /// Creates the process `id`. Fails if the initial value of a variable cannot be evaluated.
-            pub fn new(#id: #id_type, constants: &::std::sync::Arc<Constants> #argument) -> rt::Eval<Self> {
+        let create = |name: &TokenStream| {
+            quote! {
                 #take_id
                 #values
                 #initials
-                Ok(Self {
+                Ok(#name {
                     #id_field,
                     #constants
                     #(#sets,)*
@@ -524,7 +528,31 @@ impl<'m> Emitter<'m> {
                     #(, #bound)*
                 })
             }
-        }
+        };
+
+        let signature = quote!(#id: #id_type, constants: &::std::sync::Arc<Constants> #argument);
+        let (body, initialize) = if self.has_choices(n) {
+            // A free function cannot clash with the method of a label.
+            let name = ident(&self.names.archetypes[n].name);
+            let body = create(&quote!(#name));
+            let choice = self.choice_parameter();
+            let initialize = quote! {
+                /// Creates the process `id` with the chosen initial values.
+                pub(super) fn initialize(#signature #choice) -> rt::Eval<#name> { #body }
+            };
+
+            let parameters = &self.temporaries.parameters;
+            let parameters = (!argument.is_empty()).then(|| quote!(#parameters,));
+            let call = quote!(initialize(#id, constants, #parameters &mut rt::AnyElement));
+            (call, Some(initialize))
+        } else {
+            (create(&quote!(Self)), None)
+        };
+        let new = quote! {
+            /// Creates the process `id`. Fails if the initial value of a variable cannot be evaluated.
+            pub fn new(#signature) -> rt::Eval<Self> { #body }
+        };
+        (new, initialize)
     }
 
     /// Generates the code with which an archetype's constructor initializes its local variables. Returns the `let`
@@ -551,7 +579,7 @@ impl<'m> Emitter<'m> {
         }
         for v in locals {
             let name = self.name(&self.model.variable(*v).name);
-            let value = self.first_value(*v, &scope);
+            let value = self.chosen_value(*v, &scope);
             if self.has_independent_initializer(*v, locals) {
                 fields.push(quote!(#name: #value));
                 continue;

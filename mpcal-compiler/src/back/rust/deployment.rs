@@ -8,6 +8,8 @@
 //! The types that this module defines get their names after all others, so a deployment renames nothing.
 
 mod api;
+mod choices;
+mod constants;
 mod initial;
 mod links;
 mod requests;
@@ -20,7 +22,7 @@ use quote::quote;
 
 pub(super) use self::initial::domains;
 use super::code::{Code, GlobalAccess, Scope, ValueCategory};
-use super::constants::{ConstantField, ProductionMethods};
+use super::constants::ProductionMethods;
 use super::expression::{rust, Rust, TemplatePart};
 use super::name_allocator::NameSet;
 use super::names::{ident, pascal, snake};
@@ -191,7 +193,8 @@ impl Emitter<'_> {
             .collect();
         self.name_bindings(&mut instances);
 
-        let deployment = self.deployment_type(&name, &instances);
+        let choices = self.choice_methods(&instances, &mut methods);
+        let deployment = self.deployment_type(&name, &instances, &choices);
         let handles = instances.iter().map(|instance| self.handle_type(instance));
         let slots = instances.iter().flat_map(|instance| &instance.slots);
         let custom = slots
@@ -204,7 +207,7 @@ impl Emitter<'_> {
             .collect();
         let (initial, wire) = self.with_initial_values(&mut types, &instances, &wires);
         let model = &*self.model.name;
-        let constants = self.constant_sources();
+        let constants = self.constant_sources(initial::may_run_macros(&instances));
         let ProductionMethods {
             check, identity, ..
         } = self.production_methods();
@@ -422,60 +425,6 @@ impl Emitter<'_> {
         }
     }
 
-    /// Generates the methods of `Wiring` that create `Constants` from those that production uses.
-    fn constant_sources(&self) -> TokenStream {
-        let fields = self.production_fields();
-        let constructor = self.production_methods().constructor;
-        let given = fields.iter().map(|field| {
-            Some(self.literal(
-                field.constant.given.as_ref()?,
-                &self.types.constants[field.id.index()],
-            ))
-        });
-        let checked = match given.collect::<Option<Vec<_>>>() {
-            Some(values) => quote!(Some(Constants::#constructor(#(#values),*))),
-            None => quote!(None),
-        };
-        let values = fields.iter().map(
-            |ConstantField {
-                 constant,
-                 name: field,
-                 ..
-             }| {
-                let name = &*constant.name;
-                let read = if constant.arity == 0 {
-                    quote!(value)
-                } else {
-                    quote!(operator)
-                };
-                quote!(source.#read(#name, base.map(|base| &base.#field))?)
-            },
-        );
-        let placeholders: Vec<&str> = self
-            .constant_fields()
-            .into_iter()
-            .filter(|field| field.constant.arity == 0 && field.constant.given.is_none())
-            .filter(|field| fields.iter().all(|used| used.id != field.id))
-            .map(|field| &*field.constant.name)
-            .collect();
-        let placeholders = (!placeholders.is_empty())
-            .then(|| quote!(const PLACEHOLDERS: &'static [&'static str] = &[#(#placeholders),*];));
-        quote! {
-            #placeholders
-
-            fn checked() -> Option<Constants> {
-                #checked
-            }
-
-            fn constants(
-                source: &mut impl rt::wiring::ConstantSource,
-                base: Option<&Constants>,
-            ) -> rt::deploy::Result<Constants> {
-                Ok(Constants::#constructor(#(#values),*))
-            }
-        }
-    }
-
     /// Generates the wiring of all processes of one declaration.
     fn wire(&self, instance: &Instance<'_>, all: &[Instance<'_>]) -> TokenStream {
         let Instance {
@@ -538,12 +487,19 @@ impl Emitter<'_> {
         } else {
             quote!(#id.clone())
         };
-        let (bind, new) = match fields.is_empty() {
-            true => (quote!(), quote!(#archetype::new(#own_id, constants)?)),
+        let (mut bind, passed) = match fields.is_empty() {
+            true => (quote!(), quote!(#own_id, constants)),
             false => (
                 quote!(let parameters = #parameters { #(#fields),* };),
-                quote!(#archetype::new(#own_id, constants, parameters)?),
+                quote!(#own_id, constants, parameters),
             ),
+        };
+        let new = if self.has_choices(process.archetype.index()) {
+            let module = ident(&names.module);
+            bind.extend(quote!(let archetype = #module::initialize(#passed, &mut process)?;));
+            quote!(archetype)
+        } else {
+            quote!(#archetype::new(#passed)?)
         };
         let (mirrors, new) = self.with_mirrors(instance, all, new);
         let durable = instance

@@ -200,7 +200,7 @@ impl Emitter<'_> {
             Initial::Element(e) => {
                 let element = self.types.variables[id.index()].clone();
                 let set = self.by_ref(e, &Type::Set(Box::new(element)), scope);
-                rust!(rt::initial(#set)).tried()
+                self.as_stored(id, rust!(rt::initial(#set)).tried())
             }
         }
     }

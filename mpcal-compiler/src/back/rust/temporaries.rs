@@ -79,6 +79,8 @@ pub(super) struct TemporaryNames {
     pub(super) parameters: Ident,
     /// The name of the local vector that collects the elements of a record set such as `[a : S, b : T]`.
     pub(super) all: Ident,
+    /// The parameter that selects the initial value of each variable `x \in S`.
+    pub(super) choice: Ident,
     /// The name prefix of the numbered locals that hold the arguments of a procedure call. Likewise, `item` below is
     /// the prefix of locals that hold elements, and `set` of locals that hold sets.
     argument: String,
@@ -118,6 +120,7 @@ impl TemporaryNames {
             id: ident(&process_id_name(model, names)),
             parameters: free("parameters"),
             all: free("all"),
+            choice: free("choice"),
             argument: numbered("argument"),
             item: numbered("item"),
             set: numbered("set"),

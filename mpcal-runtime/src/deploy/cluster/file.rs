@@ -11,15 +11,17 @@ use std::time::Duration;
 
 use serde::Deserialize;
 use serde_json::Value as Json;
+use toml::de::DeTable;
 use toml::Spanned;
 use toml_writer::{ToTomlKey, ToTomlValue, TomlWrite, WriteTomlValue};
 
 use super::{AnyCluster, Cluster, LostData, NodeSpec, ResourceSettings, Settings};
+use crate::deploy::choices::Choices;
 use crate::deploy::definition::Definition;
 use crate::deploy::error::{list, Error, Result};
 use crate::deploy::model::{AnyModel, Source};
 use crate::deploy::plan::{Fault, Site};
-use crate::deploy::wiring::{ConstantSource, Wiring};
+use crate::deploy::wiring::Wiring;
 use crate::deploy::{json, Deployment};
 use crate::exec::node::config::{self, ConfigSource};
 use crate::host::{self, Address};
@@ -47,6 +49,8 @@ struct Document {
     compatible: Vec<Spanned<String>>,
     #[serde(default)]
     constants: BTreeMap<Spanned<String>, Spanned<Json>>,
+    #[serde(default)]
+    initial: serde_json::Map<String, Json>,
     #[serde(default)]
     node: Vec<NodeTable>,
     mailboxes: Option<Spanned<config::Settings>>,
@@ -117,8 +121,16 @@ pub(in crate::deploy) struct GivenConstants<'f> {
     known: Vec<&'static str>,
 }
 
-impl ConstantSource for GivenConstants<'_> {
-    fn value<T: Data>(&mut self, name: &'static str, base: Option<&T>) -> Result<T> {
+impl GivenConstants<'_> {
+    pub(in crate::deploy) fn has(&self, name: &str) -> bool {
+        self.values.contains_key(name)
+    }
+
+    pub(in crate::deploy) fn value<T: Data>(
+        &mut self,
+        name: &'static str,
+        base: Option<&T>,
+    ) -> Result<T> {
         self.known.push(name);
         match self.values.get(name) {
             Some(given) => json::read(given.get_ref()).map_err(|error| {
@@ -174,16 +186,13 @@ impl Definition {
         };
         let constants = self.read_constants(Source::Given(&mut given))?;
         document.check_constants(source, &given.known)?;
-        let first_constant = document
-            .constants
-            .keys()
-            .map(Spanned::span)
-            .min_by_key(|span| span.start);
+        let settings = document.settings(source)?;
         let (plan, _) = self
-            .survey(&constants)
-            .map_err(|error| error_at(source, first_constant, error))?;
+            .survey(&constants, &settings.initial)
+            .map_err(|fault| document.locate(source, fault))?;
+
         let mut cluster = AnyCluster::of(constants, document.nodes(source)?);
-        cluster.settings = document.settings(source)?;
+        cluster.settings = settings;
         plan.place(&cluster.nodes, &cluster.settings)
             .map_err(|fault| document.locate(source, fault))?;
         Ok(cluster)
@@ -267,6 +276,7 @@ impl Document {
         settings.expose_variables = self.expose_variables;
         settings.discard.clone_from(&self.discard);
         settings.lost_data = self.lost_data;
+        settings.initial.table.clone_from(&self.initial);
         settings.shards = self.shards.unwrap_or(settings.shards);
         settings.max_members = self.max_members.map_or(settings.max_members, usize::from);
         if let Some(table) = self.mailboxes.take() {
@@ -351,28 +361,65 @@ impl Document {
                 .resources
                 .get_key_value(name.as_str())
                 .map(|(key, _)| key.span()),
+            Site::Constants => {
+                let spans = self.constants.keys().map(Spanned::span);
+                spans.min_by_key(|span| span.start)
+            }
+            Site::Initial(path) => initial_span(source.text, &path),
         };
         error_at(source, span, message)
     }
 }
 
+/// Returns the location in `text` of the entry `path` of `[initial]`, or of the nearest table around it.
+fn initial_span(text: &str, path: &[String]) -> Option<Range<usize>> {
+    let document = DeTable::parse(text).ok()?;
+    let mut entry = document.get_ref().get("initial")?;
+    for key in path {
+        let table = entry.get_ref();
+        let Some(inner) = table.get(key.as_str()).or_else(|| table.get("_")) else {
+            break;
+        };
+        entry = inner;
+    }
+    Some(entry.span())
+}
+
 /// A source that keeps each constant's default, and collects the lines of `[constants]`.
 pub(in crate::deploy) struct PrintedConstants(String);
 
-impl ConstantSource for PrintedConstants {
-    fn value<T: Data>(&mut self, name: &'static str, base: Option<&T>) -> Result<T> {
+impl PrintedConstants {
+    /// Prints `base`, and returns it. If it is the `derived` default, the line is a comment, so that the constant keeps
+    /// following the others.
+    pub(in crate::deploy) fn value<T: Data>(
+        &mut self,
+        name: &'static str,
+        base: Option<&T>,
+        derived: Option<T>,
+    ) -> T {
         let value = base.expect("the cluster has a value for each constant");
         let json = json::write(&readable::with(|| value.to_value()));
         // A dynamically typed set or model value would be read back as another value, so it keeps its default.
         if json::read::<T>(&json).is_ok_and(|read| read == *value) {
-            self.0.push_str(&toml_line(name, InlineValue(&json)));
+            let line = toml_line(name, InlineValue(&json));
+            if derived.as_ref() == Some(value) {
+                let note =
+                    "Unless it is set here, this constant follows its operator in the `.cfg` file.";
+                self.0 += &format!("# {note}\n{}", commented(&line));
+            } else {
+                self.0 += &line;
+            }
         }
-        Ok(value.clone())
+        value.clone()
     }
 }
 
-/// Returns a cluster file with the constants and nodes of `cluster`.
-pub(in crate::deploy) fn print(model: &AnyModel, cluster: &AnyCluster) -> Result<String> {
+/// Returns a cluster file with the constants, the `choices` and the nodes of `cluster`.
+pub(in crate::deploy) fn print(
+    model: &AnyModel,
+    cluster: &AnyCluster,
+    choices: &Choices,
+) -> Result<String> {
     let mut constants = PrintedConstants(String::new());
     (model.constants)(Source::Printed(&mut constants), Some(&cluster.constants))?;
     let mut text = format!(
@@ -380,8 +427,30 @@ pub(in crate::deploy) fn print(model: &AnyModel, cluster: &AnyCluster) -> Result
         model.name,
         constants.0
     );
+    text += &initial_table(choices);
     text.extend(cluster.nodes.iter().map(node_table));
     Ok(text)
+}
+
+/// Formats `[initial]`, unless there are no choices. The entries are comments, so that they follow the constants.
+fn initial_table(choices: &Choices) -> String {
+    let entries = choices.entries();
+    if entries.is_empty() {
+        return String::new();
+    }
+
+    let mut table = "\n[initial]\n# These variables may start with any element of their sets. Uncomment a line to change it.\n".to_owned();
+    for (path, json, set) in entries {
+        let key: Vec<_> = path.iter().map(ToTomlKey::to_toml_key).collect();
+        let value = InlineValue(&json).to_toml_value();
+        table += &commented(&format!("{} = {value}  # in {set}", key.join(".")));
+    }
+    table
+}
+
+/// Turns each line of `text` into a comment.
+fn commented(text: &str) -> String {
+    text.lines().flat_map(|line| ["# ", line, "\n"]).collect()
 }
 
 /// Formats the `[[node]]` table of `node`.

@@ -16,7 +16,7 @@ use crate::deploy::definition::Definition;
 use crate::deploy::error::{list, Error, Result};
 use crate::deploy::model::{AnyConstants, AnyModel, Source};
 use crate::deploy::plan::Plan;
-use crate::deploy::wiring::{ConstantSource, Wiring};
+use crate::deploy::wiring::Wiring;
 use crate::deploy::Deployment;
 use crate::host::{self, Address, Warnings};
 use crate::resource::Control;
@@ -103,8 +103,16 @@ pub(in crate::deploy) type ConstantValues = BTreeMap<String, Value>;
 /// A source that gives the values in its table, and records the default of every other constant there.
 pub(in crate::deploy) struct ConstantTable<'t>(&'t mut ConstantValues);
 
-impl ConstantSource for ConstantTable<'_> {
-    fn value<T: Data>(&mut self, name: &'static str, base: Option<&T>) -> Result<T> {
+impl ConstantTable<'_> {
+    pub(in crate::deploy) fn has(&self, name: &str) -> bool {
+        self.0.contains_key(name)
+    }
+
+    pub(in crate::deploy) fn value<T: Data>(
+        &mut self,
+        name: &'static str,
+        base: Option<&T>,
+    ) -> Result<T> {
         if let Some(value) = self.0.get(name) {
             return T::from_value(value)
                 .map_err(|error| Error::from(error).about(format!("`{name}`")));
@@ -155,10 +163,16 @@ impl Definition {
         Box::pin(async move {
             let model = &self.model;
             let mut found = Discovery::ask(member, model.name).await?;
-            let (plan, identity) = self.survey(&read(&mut found.description.constants)?)?;
+            let initial = &mut found.settings.initial;
+            initial.inherit(&found.description.constants);
+            let (plan, identity) =
+                self.survey(&read(&mut found.description.constants)?, initial)?;
             found.check_version(identity)?;
 
-            let checked = (model.checked)().map(|constants| constant_values(model, &constants));
+            let configured = (model.constants)(Source::Defaults, (model.checked)().as_ref());
+            let checked = configured
+                .ok()
+                .map(|constants| constant_values(model, &constants));
             found.add(member, &plan, &checked.transpose()?.unwrap_or_default())?;
             let constants = read(&mut found.description.constants)?;
             (model.identify)(&constants)

@@ -229,9 +229,10 @@ impl Definition {
     /// Updates the peers of `node` from the cluster file at `path`.
     pub(super) fn reload(&self, path: &Path, node: &NodeCore) -> Result<()> {
         let cluster = self.load(path)?;
-        if (self.model.identify)(&cluster.constants)? != node.identity {
+        let (_, identity) = self.survey(&cluster.constants, &cluster.settings.initial)?;
+        if identity != node.identity {
             return Err(Error::new(
-                "the constants change only when all nodes restart",
+                "the constants and the initial values of global variables change only when all nodes restart",
             ));
         }
 

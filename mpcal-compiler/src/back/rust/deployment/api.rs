@@ -14,8 +14,13 @@ use crate::ir::standard::Kind;
 use crate::ir::types::Type;
 
 impl Emitter<'_> {
-    /// Generates `deployment()` and its result, the type `name`.
-    pub(super) fn deployment_type(&self, name: &Ident, instances: &[Instance<'_>]) -> TokenStream {
+    /// Generates `deployment()` and its result, the type `name`. `choices` has the methods that set initial values.
+    pub(super) fn deployment_type(
+        &self,
+        name: &Ident,
+        instances: &[Instance<'_>],
+        choices: &TokenStream,
+    ) -> TokenStream {
         let mut seen = HashSet::new();
         let slots = instances
             .iter()
@@ -62,6 +67,7 @@ impl Emitter<'_> {
                 #(#calls)*
                 #(#unpairs)*
                 #(#sets)*
+                #choices
                 #(#serves)*
             }
         }

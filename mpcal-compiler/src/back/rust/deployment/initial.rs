@@ -10,8 +10,9 @@ use proc_macro2::{Group, Ident, TokenStream, TokenTree};
 use quote::quote;
 
 use super::{uses, Instance, Slot};
+use crate::back::rust::code::{GlobalAccess, Scope};
 use crate::back::rust::environment::VariableField;
-use crate::back::rust::expression::TemplatePart;
+use crate::back::rust::expression::{rust, TemplatePart};
 use crate::back::rust::macro_globals::globals_of;
 use crate::back::rust::name_allocator::NameSet;
 use crate::back::rust::names::ident;
@@ -57,6 +58,12 @@ fn initial_value<'m>(model: &'m Model, argument: &'m Argument) -> Option<&'m Exp
     }
 }
 
+/// Returns `true` if the mapping macro of some parameter may run in memory.
+pub(super) fn may_run_macros(instances: &[Instance<'_>]) -> bool {
+    let mut slots = instances.iter().flat_map(|instance| &instance.slots);
+    slots.any(Slot::may_run_in_memory)
+}
+
 impl Slot<'_> {
     /// Returns `true` if the parameter has no default resource, so that its mapping macro may run in memory.
     fn may_run_in_memory(&self) -> bool {
@@ -89,22 +96,24 @@ impl Emitter<'_> {
 
         let mut items = TokenStream::new();
         let mut setup = TokenStream::new();
-        let mut values = quote!(let values = #name::new(constants)?;);
+        let node = self.needs_choice(&needed).then(|| quote!(, node));
+        let mut values = quote!(let values = #name::new(constants #node)?;);
         let mut parameter = None;
-        if instances
-            .iter()
-            .flat_map(|instance| &instance.slots)
-            .any(Slot::may_run_in_memory)
-        {
+        if may_run_macros(instances) {
             let all = ident(&type_names.take("MacroVariables", ""));
-            items = self.values_struct(&all, &self.needed_fields(instances, true));
-            setup =
-                quote!(let variables = node.macro_variables::<Self, _>(|| #all::new(constants))?;);
+            let fields = self.needed_fields(instances, true);
+            items = self.values_struct(&all, &fields);
+            let evaluate = if self.needs_choice(&fields) {
+                quote!(chosen_macro_variables::<Self, _>(|node| #all::new(constants, node)))
+            } else {
+                quote!(macro_variables::<Self, _>(|| #all::new(constants)))
+            };
+            setup = quote!(let variables = node.#evaluate?;);
             parameter = Some(quote!(variables: Option<#all>,));
             values = quote! {
                 let values = match &variables {
                     Some(all) => #name { #(#names: all.#names.clone()),* },
-                    None => #name::new(constants)?,
+                    None => #name::new(constants #node)?,
                 };
             };
         }
@@ -133,6 +142,19 @@ impl Emitter<'_> {
         )
     }
 
+    /// Returns the global variables `x \in S` whose initial values a node may need.
+    pub(super) fn chosen_globals(&self, instances: &[Instance<'_>]) -> Vec<VariableId> {
+        let needed = self.needed_fields(instances, true).into_iter();
+        needed
+            .map(|(id, _)| id)
+            .filter(|id| self.is_chosen(*id))
+            .collect()
+    }
+
+    fn needs_choice(&self, fields: &[(VariableId, VariableField)]) -> bool {
+        fields.iter().any(|(id, _)| self.is_chosen(*id))
+    }
+
     /// Generates the struct `name`, whose constructor evaluates the initial values of `fields`.
     fn values_struct(&self, name: &Ident, fields: &[(VariableId, VariableField)]) -> TokenStream {
         let (names, types): (Vec<_>, Vec<_>) = fields
@@ -140,14 +162,24 @@ impl Emitter<'_> {
             .map(|(_, field)| (&field.name, &field.field_type))
             .unzip();
         let initializers = fields.iter().map(|(_, field)| field.initializer());
-        let values = fields.iter().map(|(id, VariableField { initial, .. })| {
+        let choice = self.needs_choice(fields).then(|| self.choice_parameter());
+        let scope = Scope {
+            globals: GlobalAccess::Names,
+            ..Scope::of_constants(rust!(constants))
+        };
+        let values = fields.iter().map(|(id, field)| {
+            let initial = if self.is_chosen(*id) {
+                self.chosen_value(*id, &scope)
+            } else {
+                field.initial.clone()
+            };
             if !initial.fails() {
                 return quote!(#initial);
             }
 
             let model = &*self.model.name;
             let variable = &*self.model.variable(*id).name;
-            let result = initial.clone().into_result();
+            let result = initial.into_result();
             quote!(rt::wiring::initial_value(#model, #variable, || #result)?)
         });
 
@@ -157,7 +189,7 @@ impl Emitter<'_> {
                 #(#names: #types,)*
             }
             impl #name {
-                fn new(constants: &Constants) -> rt::Eval<Self> {
+                fn new(constants: &Constants #choice) -> rt::Eval<Self> {
                     #(let #names = #values;)*
                     Ok(Self { #(#initializers),* })
                 }

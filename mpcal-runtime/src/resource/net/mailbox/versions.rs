@@ -218,7 +218,7 @@ impl Versions {
         }
         if theirs.constants != ours.constants {
             return Err(format!(
-                "the nodes have different constants: start all with the same values (hashes {:016x} and {:016x})",
+                "the nodes have different constants: start all with the same values, also for the initial values of global variables (hashes {:016x} and {:016x})",
                 theirs.constants, ours.constants
             ));
         }
