@@ -71,6 +71,7 @@ mod compat;
 mod contradiction;
 mod incarnations;
 mod logs;
+mod message_sets;
 mod messages;
 mod outages;
 mod recording;

@@ -402,6 +402,8 @@ impl Compilation {
             crate::front::check::check_open_sets(&model, &normal, self.configuration()?, out);
             crate::front::check::warn_unchecked_members(&self.sources, &model, &normal, out);
             crate::front::check::warn_early_exits(&model, &normal, out);
+            crate::front::check::warn_non_monotonic_uses(&model, &normal, out);
+            crate::front::check::warn_unbounded_sets(&model, &normal, out);
             crate::front::check::warn_split_variables(
                 &model,
                 &normal,

@@ -6,6 +6,7 @@
 //! * `scenario`: the crashes, layout and link capacities that a translation adds.
 //! * `storage`: the node on which each variable lives, and what a crash loses.
 //! * `standard`: the table of standard mapping macros.
+//! * `message_sets`: the parameters that are mapped via `MessageSet`, and their sends.
 //! * `contract`: the facts that mapping macros declare about their resources.
 //! * `environment`: the choices that mapping macros leave to the environment.
 //! * `observed`: the local variables and labels that mapping macros read.
@@ -29,6 +30,7 @@ pub(crate) mod contract;
 pub(crate) mod environment;
 pub(crate) mod evaluation;
 pub(crate) mod layout;
+pub(crate) mod message_sets;
 pub(crate) mod normal;
 pub(crate) mod observed;
 pub(crate) mod opaque;

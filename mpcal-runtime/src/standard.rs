@@ -9,6 +9,7 @@
 //! | [`DurableLink`] | [`DurableMailboxes`] |
 //! | [`LossyLink`], [`ReorderingLink`] | [`LossyMailboxes`] |
 //! | [`Broadcast`], [`LossyBroadcast`] | [`Each`], around the link's resource |
+//! | [`MessageSet`] | the one that a generated node opens |
 //! | [`Timer`], [`Timeout`] | [`Countdown`] |
 //! | [`FailureDetector`] | [`resource::FailureDetector`] |
 //! | [`Lease`], [`LeaseGrant`] | [`HolderTimer`], [`GrantorTimer`] |
@@ -30,6 +31,7 @@ mod client;
 mod crash;
 mod lease;
 mod link;
+mod message_set;
 mod own;
 mod timer;
 mod timer_table;
@@ -43,6 +45,7 @@ pub use self::client::{ClientHandle, ReplyQueue, RequestQueue};
 pub use self::crash::NoCrash;
 pub use self::lease::{GrantorTimer, HolderTimer, LeaseConfig};
 pub use self::link::{DurableMailboxes, LossyMailboxes, ReliableMailboxes};
+pub(crate) use self::message_set::{SetMember, SetView};
 pub use self::own::Own;
 pub use self::timer::Countdown;
 pub(crate) use self::timer_table::TimerTable;
@@ -81,6 +84,8 @@ markers! {
     Broadcast, "`Broadcast` needs `Each` around a reliable link; on a lossy link, map via `LossyBroadcast`";
     /// A write to several receivers of a [`LossyLink`] or a [`ReorderingLink`].
     LossyBroadcast, "`LossyBroadcast` needs `Each` around a lossy link; on a reliable link, map via `Broadcast`";
+    /// A set of messages, all of which reach every process that reads it, while the processes run.
+    MessageSet, "`MessageSet` needs the resource that `deployment()` opens";
     /// A timer that fires again and again, at any moment.
     Timer, "`Timer` needs `standard::Countdown`";
     /// A timer that fires again and again, and eventually no longer too early.

@@ -13,7 +13,7 @@
 
 mod file;
 
-use std::any::TypeId;
+use std::any::{Any, TypeId};
 use std::collections::HashMap;
 use std::hash::{Hash, Hasher};
 use std::io::{self, Write};
@@ -307,6 +307,8 @@ pub(crate) struct Recorder {
     /// The blocked executions of a critical section that have been logged since the archetype's last commit. An
     /// execution that repeats one of them is counted instead of being logged again.
     blocked: Vec<BlockedAttempt>,
+    /// The value to log for the read in progress, instead of its result.
+    replacement: Option<Box<dyn Any + Send + Sync>>,
 }
 
 /// An execution of a critical section that blocked, for example on a false `await`, and was written to the step log. It
@@ -346,6 +348,7 @@ impl Recorder {
             parameters: Vec::new(),
             process: None,
             blocked: Vec::new(),
+            replacement: None,
         }
     }
 
@@ -356,6 +359,7 @@ impl Recorder {
         self.causes.clear();
         self.access_count = 0;
         self.first_accessed.clear();
+        self.replacement = None;
     }
 
     pub(crate) fn log(&self) -> &StepLog {
@@ -367,6 +371,11 @@ impl Recorder {
         // A write is recorded before the resource performs it, and a read afterwards.
         let access = self.access_count.saturating_sub(u32::from(is_write));
         encode_into(&mut self.causes, &cause(access));
+    }
+
+    /// Records `value` in place of the result of the read that a resource is performing, if both have one type.
+    pub(crate) fn replace_read(&mut self, value: impl Data) {
+        self.replacement = Some(Box::new(value));
     }
 
     /// Returns a new sequence number for a message to a mailbox of the archetype's own node.
@@ -389,6 +398,10 @@ impl Recorder {
         value: &V,
         is_variable: bool,
     ) {
+        let replacement = self.replacement.take();
+        let replaced = replacement.as_ref().and_then(|other| other.downcast_ref());
+        let value: &V = replaced.unwrap_or(value);
+
         let at = self.parameter_index::<I, V>(parameter);
         // Each item of a collection takes at least a byte in the log, so a long one need not be measured.
         let is_large = || {

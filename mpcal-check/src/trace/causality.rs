@@ -3,6 +3,7 @@
 use mpcal_values::steps::Cause;
 
 use super::logs::Logs;
+use super::message_sets::SetAccesses;
 use super::messages::Messages;
 use super::recording::Recording;
 use super::replicas::Replicas;
@@ -41,6 +42,10 @@ impl<'m> Causality<'m> {
         open: &[bool],
     ) -> Self {
         let mut messages = Messages::new(model);
+        let mut sets = SetAccesses::default();
+        let is_set: Vec<_> = (0..open.len())
+            .map(|at| model.program().is_message_set(at))
+            .collect();
         let mut replicas = Replicas::default();
         let mut unchecked = UncheckedAccesses::default();
         let mut times = Vec::new();
@@ -67,6 +72,10 @@ impl<'m> Causality<'m> {
                     else {
                         continue;
                     };
+                    if is_set[usize::from(location.0)] {
+                        sets.add((event, step.time), location.0, &access);
+                        continue;
+                    }
                     match causes
                         .iter()
                         .find(|cause| matches!(cause, Cause::Replica(at, _) if *at == position))
@@ -81,6 +90,7 @@ impl<'m> Causality<'m> {
             times.push(logs.of(n).iter().map(|step| step.time).collect());
         }
         let mut dependencies = messages.pair();
+        dependencies.extend(sets.dependencies());
         dependencies.extend(replicas.finish(recording.replica_events(), &mut times));
         Self {
             messages,

@@ -5,7 +5,7 @@ use crate::back::rust::{Layouts, ParameterUse};
 use crate::base::source::Span;
 use crate::ir::layout::Layout;
 use crate::ir::resolved::{ArchetypeId, Argument, Model, Standard, VariableId, VariableKind};
-use crate::ir::standard::Delivery;
+use crate::ir::standard::{Delivery, Kind};
 use crate::middle::infer::TypedModel;
 
 /// The values of one variable or archetype that are sent or stored.
@@ -207,7 +207,10 @@ fn parameter_items(typed: &TypedModel, layouts: &Layouts<'_>, n: usize, at: usiz
                 let is_logged = delivery == Delivery::Durable;
                 found.extend(is_logged.then(|| item(Area::Storage, role, true, variable, "")));
             }
-            // Only links carry the model's values between nodes. A broadcast sends the messages of its link.
+            Some(None) if mapping.kind() == Some(Kind::MessageSet) => {
+                found.push(item(Area::Wire, role, true, variable, ""));
+            }
+            // No other macro carries the model's values between nodes. A broadcast sends the messages of its link.
             Some(None) => {}
         }
     }

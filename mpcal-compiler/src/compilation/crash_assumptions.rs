@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::Compilation;
 use crate::ir::resolved::Model;
 use crate::ir::scenario::Scenario;
+use crate::ir::standard::Kind;
 use crate::ir::storage::{Delivery, ProcessStorage};
 use crate::ir::trees::Trees;
 
@@ -25,6 +26,11 @@ impl Compilation {
             if crash_count > 0 && delivery == Some(Delivery::Reliable) {
                 let limit = Scenario::max_repeated(crash_count);
                 assumptions.push(format!("a crash repeats at most {limit} messages of each sender to an inbox of `{name}`"));
+            }
+
+            let is_set = |storage: &ProcessStorage<'_>| storage.maps(global, Kind::MessageSet);
+            if crash_count > 0 && instances.iter().any(is_set) {
+                assumptions.push(format!("the messages of `{name}` that a crash loses count as stale reads, and a running process sends them again"));
             }
         }
 

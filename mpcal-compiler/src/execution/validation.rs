@@ -9,6 +9,7 @@ pub(super) mod direct;
 pub(super) mod effects;
 mod ghost;
 pub(super) mod isolation;
+mod message_sets;
 pub(super) mod mismatch;
 mod opaque;
 mod open_sets;

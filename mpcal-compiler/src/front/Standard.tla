@@ -253,6 +253,42 @@ InTransit(inbox) ==
     }
   }
 
+  \* A set of messages, to which processes add with `msgs := msgs \cup {m}`, and which they search with guards.
+  \*
+  \* Initial value: `{}` or another constant set, mapped without an index. It is the set of all messages that were sent.
+  \* `seen` starts as `<<>>`, and belongs to this set alone. While `budget` lasts, it holds each process's view.
+  \* Read: yields all messages. It may instead leave out any that the process has neither seen nor sent, and take 1 from
+  \* `budget`. All reads of a step yield the same view, with the step's own messages. A read never blocks.
+  \* Write: `msgs := msgs \cup e` sends the elements of `e`, and does not read. No other assignment is allowed.
+  \* Guarantee: every process that reads the set gets every message, in any order, and keeps it. This holds only while
+  \* the processes run: one that restarts gets only the messages that running processes still hold.
+  \* @contract
+  \*   indices: 0;
+  \*   reread: same;
+  \*   delivery: reliable;
+  \*   placement: fixed;
+  \*   crash: loses;
+  \*   exit: drain;
+  mapping macro MessageSet(ref seen, ref budget) {
+    read {
+      with (missing \in IF budget > 0 THEN SUBSET ($variable \ (IF self \in DOMAIN seen THEN seen[self] ELSE {}))
+                        ELSE {{}}) {
+        if (missing # {}) {
+          fault();
+          budget := budget - 1;
+        };
+        seen := [viewer \in IF budget > 0 THEN (DOMAIN seen) \cup {self} ELSE {} |->
+                   IF viewer = self THEN $variable \ missing ELSE seen[viewer]];
+        yield $variable \ missing;
+      };
+    }
+    write {
+      seen := [viewer \in IF budget > 0 THEN (DOMAIN seen) \cup {self} ELSE {} |->
+                 IF viewer = self THEN (IF self \in DOMAIN seen THEN seen[self] ELSE {}) \cup $value ELSE seen[viewer]];
+      yield $variable \cup $value;
+    }
+  }
+
   \* A timer that may fire at any moment.
   \*
   \* Initial value: `FALSE`, or a function to `FALSE` if mapped as `timer[_]`. It never changes. Each process has its own

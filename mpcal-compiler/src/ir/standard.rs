@@ -44,6 +44,8 @@ pub(crate) enum Kind {
     Replies,
     Call,
     Crash,
+    /// A set of messages, of which each process has its own view.
+    MessageSet,
 }
 
 /// The guarantee that a link's mailboxes give across a crash.
@@ -68,6 +70,8 @@ pub(crate) enum Contents {
     Mailbox,
     /// A function from receivers to mailboxes.
     Mailboxes,
+    /// A set of messages.
+    Messages,
 }
 
 /// The cases in which a resource needs the domain of its variable's initial value.
@@ -77,6 +81,8 @@ pub(crate) enum DomainUse {
     /// The indices at which the process has inboxes or timers are not all known when it starts.
     ComputedKeys,
     Always,
+    /// The variable is a set, whose elements stand for the domain.
+    Elements,
 }
 
 /// A macro's [`CrashEffect`](super::storage::crash::CrashEffect). If macros share a variable, the first of these wins.
@@ -216,6 +222,12 @@ table! {
     },
     /// A crash of the process.
     Crash: Row { crash: Some(OnCrash::Recover), implies_recovery: true, ..row(Kind::Crash, "crash") },
+    /// A set of messages, of which each process sees a growing subset.
+    MessageSet: Row {
+        contents: Contents::Messages,
+        domain: DomainUse::Elements,
+        ..row(Kind::MessageSet, "message_set")
+    },
 }
 
 impl Standard {
@@ -233,8 +245,11 @@ impl Standard {
 
     /// Returns `true` if the resource needs the domain of its variable.
     pub(crate) fn needs_domain(self, has_fixed_keys: bool) -> bool {
-        let domain = self.row().domain;
-        domain == DomainUse::Always || (domain == DomainUse::ComputedKeys && !has_fixed_keys)
+        match self.row().domain {
+            DomainUse::Never => false,
+            DomainUse::ComputedKeys => !has_fixed_keys,
+            DomainUse::Always | DomainUse::Elements => true,
+        }
     }
 
     /// Returns the capacity in the `write` block of an expansion, which starts by binding its argument.

@@ -44,6 +44,8 @@ pub(crate) struct ParameterStorage<'m> {
     pub(crate) index_count: usize,
     pub(crate) mapping: Option<MappingMacroId>,
     pub(crate) backing: Backing,
+    /// The variable in which a `MessageSet` keeps the views, which are in the memory of their nodes.
+    views: Option<VariableId>,
     /// `true` for a resource that a crash resets, and whose macro has no [other effect](OnCrash).
     is_volatile_resource: bool,
     pub(crate) accesses: Vec<Access<'m>>,
@@ -120,6 +122,7 @@ impl<'m> ProcessStorage<'m> {
                 index_count,
                 mapping: *mapping,
                 backing,
+                views: mapping.and_then(|id| model.views_of(id)),
                 is_volatile_resource,
                 accesses,
                 inbox_reads: Vec::new(),

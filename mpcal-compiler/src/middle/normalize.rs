@@ -6,6 +6,9 @@
 //! * Expressions are pure: each read of a `ref` parameter is hoisted into a step before the expression.
 //! * Blocks of statements (`{ … }`) are flattened into the surrounding list.
 //! * A simultaneous assignment `a || b` binds all its values first, and then assigns them in order.
+//! * A step reads each `MessageSet` at most once, and writes only the messages that it sends.
+
+mod message_sets;
 
 use std::collections::{HashMap, HashSet};
 
@@ -22,8 +25,13 @@ use crate::ir::resolved::{
 /// Converts `model` to normal form. Each archetype and procedure becomes a list of critical sections that end in
 /// explicit jumps. Each mapping macro becomes two lists of simple statements, for reading and for writing.
 pub(crate) fn normalize(model: &mut Model, out: &mut Diagnostics) -> Normal {
-    let archetypes: Vec<_> = model.archetypes.iter().map(|a| a.body.clone()).collect();
-    let procedures: Vec<_> = model.procedures.iter().map(|p| p.body.clone()).collect();
+    let mut archetypes: Vec<_> = model.archetypes.iter().map(|a| a.body.clone()).collect();
+    let mut procedures: Vec<_> = model.procedures.iter().map(|p| p.body.clone()).collect();
+    let sets = model.set_parameters();
+    for body in archetypes.iter_mut().chain(&mut procedures) {
+        message_sets::rewrite_sends(&sets, body);
+    }
+
     let blocks = |m: &MappingMacro| {
         if m.is_template {
             Default::default()
@@ -53,6 +61,7 @@ pub(crate) fn normalize(model: &mut Model, out: &mut Diagnostics) -> Normal {
             .collect(),
     };
 
+    message_sets::share_views(model, &mut normal, &sets);
     model.environment.extract(&mut normal);
     normal
 }

@@ -22,6 +22,8 @@ pub(super) struct LinkPlan {
     pub(super) computed_readers: BTreeSet<usize>,
     /// The capacities of the link's `BoundedLink` clauses, as far as a node can evaluate them.
     pub(super) bounds: BTreeSet<usize>,
+    /// The processes that read the variable, if it is a set of messages.
+    pub(super) readers: BTreeSet<usize>,
 }
 
 /// The mailboxes of a durable link, without their types.

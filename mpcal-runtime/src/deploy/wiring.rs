@@ -9,6 +9,7 @@ mod clients;
 mod initial;
 mod links;
 mod locals;
+mod message_sets;
 mod standard;
 mod timers;
 mod variables;

@@ -7,8 +7,9 @@ use std::path::{Path, PathBuf};
 
 use mpcal_check::trace::{ProcessLog, Recording, Step};
 use mpcal_compiler::recorded::{TraceSpecification, DEFINITIONS, UNEXPLAINED};
+use mpcal_compiler::trees::{Model, Standard};
 use mpcal_values::steps::Access;
-use mpcal_values::{opaque, Str, Value};
+use mpcal_values::{opaque, Set, Str, Value};
 
 use super::super::{report, Exit, MessageFormat};
 use super::LogArguments;
@@ -77,7 +78,8 @@ impl Tla {
             .map(|found| found.constants())
             .unwrap_or_default();
         let constants = with_opaque_values(&constants, &recording);
-        let module = module(&following, &recording).ok_or_else(|| {
+        let sets = compilation.model().map(message_sets).unwrap_or_default();
+        let module = module(&following, &sets, &recording).ok_or_else(|| {
             let help = format!(
                 "add these lines after the comment that contains the model:\n{BEGIN}\n{END}"
             );
@@ -110,10 +112,31 @@ impl Tla {
     }
 }
 
+/// The parameters that are mapped via `MessageSet`, each after the name of its archetype.
+type MessageSets<'m> = BTreeSet<(&'m str, &'m str)>;
+
+fn message_sets(model: &Model) -> MessageSets<'_> {
+    let mut sets = MessageSets::new();
+    for process in &model.processes {
+        let archetype = &model.archetypes[process.archetype.index()];
+        for (parameter, mapping) in archetype.parameters.iter().zip(&process.mappings) {
+            let standard = mapping.and_then(|id| model.mapping_macros[id.index()].standard);
+            if standard == Some(Standard::MessageSet) {
+                sets.insert((&*archetype.name, &*model.variable(*parameter).name));
+            }
+        }
+    }
+    sets
+}
+
 /// Returns the text of the TLA+ module that validates the trace. The recorded steps are inserted before the
 /// `BEGIN TRANSLATION` line, and the invariant `Unexplained` after the `END TRANSLATION` line. Returns `None` if either
 /// line is missing.
-fn module(following: &TraceSpecification, recording: &Recording) -> Option<String> {
+fn module(
+    following: &TraceSpecification,
+    sets: &MessageSets<'_>,
+    recording: &Recording,
+) -> Option<String> {
     let (before, rest) = following.text.split_once(BEGIN)?;
     let (translation, after) = rest.split_once(END)?;
     let (end, after) = after.split_once('\n')?;
@@ -126,7 +149,7 @@ fn module(following: &TraceSpecification, recording: &Recording) -> Option<Strin
     let steps: Vec<_> = recording
         .processes
         .iter()
-        .map(|process| steps(process, following, &request_ids))
+        .map(|process| steps(process, following, sets, &request_ids))
         .collect();
     let ids = ids.join(", ");
     let steps = steps.join("\n    [] ");
@@ -141,15 +164,33 @@ fn module(following: &TraceSpecification, recording: &Recording) -> Option<Strin
 /// All writes are included, but a read is included only if it goes through a mapping macro. The recorded reads of other
 /// variables need not match the model's reads: the generated code may read such a variable once where the model reads
 /// it twice.
-fn steps(process: &ProcessLog, following: &TraceSpecification, request_ids: &RequestIds) -> String {
+fn steps(
+    process: &ProcessLog,
+    following: &TraceSpecification,
+    sets: &MessageSets<'_>,
+    request_ids: &RequestIds,
+) -> String {
     let is_mapped = |parameter: &str| {
         following
             .mapped
             .contains(&(process.archetype.clone(), parameter.to_owned()))
     };
     let string = |text: &str| Value::Str(Str::from(text));
+
+    // A read of a set of messages is logged as the messages that are new, whereas TLC compares the whole view.
+    let mut views: BTreeMap<String, Set<Value>> = BTreeMap::new();
+    let mut with_views = |mut access: Access| {
+        let is_view = !access.is_write && sets.contains(&(&*process.archetype, &*access.parameter));
+        if let (Some(Value::Set(messages)), true) = (&mut access.value, is_view) {
+            let view = views.entry(access.parameter.to_string()).or_default();
+            *view = view.union(messages);
+            messages.clone_from(view);
+        }
+        access
+    };
+
     let steps = process.steps.iter().map(|step| {
-        let accesses = step.accesses();
+        let accesses: Vec<_> = step.accesses().into_iter().map(&mut with_views).collect();
         let accesses = accesses.iter().filter(|access| access.is_write || is_mapped(&access.parameter));
         let accesses = accesses.map(|access| {
             let is_write = if access.is_write { "TRUE" } else { "FALSE" };

@@ -643,6 +643,15 @@ impl Emitter<'_> {
                 let name = &*self.model.variable(*parameter).name;
                 quote!(replies_to::<#request>(#name, #binding))
             }
+            (Kind::MessageSet, _) => {
+                let message = if let Type::Set(message) = &slot.types.read {
+                    self.rust_type(message)
+                } else {
+                    self.rust_type(&Type::Value)
+                };
+                let is_read = slot.accesses.iter().any(|access| !access.is_write);
+                quote!(#method::<#message>(#is_read))
+            }
             (Kind::Call, _) => {
                 let is_durable = instance.storage.recovers();
                 let in_memory = in_memory();

@@ -695,6 +695,10 @@ impl<'r> EvalContext<'r> {
         };
         let indices = self.indices(indices)?;
         let recorded = self.match_mapped_access(span, &target, &indices, None)?;
+        let set = self.program.set_variables(target.variable, mapping);
+        if let (Some(set), true) = (set, self.replay.is_some()) {
+            return self.replayed_view(set, recorded.as_ref());
+        }
         // `effects` has checked the macro only for a global variable. A local one runs here, or any logged value
         // would be accepted.
         if let (Some(value), true) = (&recorded, self.is_global(&target)) {

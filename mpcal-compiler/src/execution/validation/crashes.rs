@@ -135,6 +135,11 @@ impl<'p> Crashes<'p> {
                     added.rejoining.extend(node);
                 }
                 Some(CrashEffect::Recover) => self.set_down(value, node, false),
+                Some(CrashEffect::ForgetViews) => update_entries(value, 0, |_, views| {
+                    for &process in node {
+                        views.remove(self.id(process));
+                    }
+                }),
                 Some(CrashEffect::Reset { .. }) | None => {}
                 // The link is then as good as a reliable one. The caller must allow for messages that arrive late.
                 Some(CrashEffect::ForgetQueues { index_count }) => {

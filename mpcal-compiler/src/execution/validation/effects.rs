@@ -306,7 +306,13 @@ impl<'r> EvalContext<'r> {
             .clone()
             .ok_or("the step log omits this value because it is too long")?;
         let body = &self.program.normal.mapping_macros[mapping.index()];
-        if access.is_write {
+        if let Some(set) = self.program.set_variables(*variable, *mapping) {
+            if access.is_write {
+                self.replay_send(set, &recorded)?;
+            } else {
+                self.replay_arrivals(set, &recorded)?;
+            }
+        } else if access.is_write {
             if let Some(stored) =
                 self.mapping(*variable, indices.clone(), Some(recorded), &body.write)?
             {

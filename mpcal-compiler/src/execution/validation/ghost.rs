@@ -16,6 +16,7 @@ use mpcal_values::Value;
 
 use super::choices::{solve_steps, yields_once, Solution};
 use super::direct::mentions;
+use super::message_sets::messages_after;
 use crate::base::operators::Op;
 use crate::execution::interpreter::context::{EvalContext, MappingContext};
 use crate::execution::interpreter::program::{Process, Program};
@@ -59,6 +60,11 @@ impl Program {
         let (Some((variable, mapping)), Some(value)) = (used, &access.value) else {
             return Vec::new();
         };
+
+        // No property needs a process's view, and the macro's text would enumerate the subsets of the messages.
+        if self.model.views_of(mapping).is_some() {
+            return Vec::from_iter(messages_after(before, access.is_write, value));
+        }
 
         // A node's log may report a call as failed after a crash has removed it from the variable.
         let is_call = self.model.kind_of(mapping) == Some(Kind::Call);

@@ -21,6 +21,10 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
             each_expr(s, &mut |e| {
                 walk(e, None, &mut |id, read, why| {
                     let effect = mapped.get(&id).into_iter().flatten().find_map(|m| {
+                        // A view of a set of messages consumes nothing, and never blocks.
+                        if model.views_of(*m).is_some() {
+                            return None;
+                        }
                         let m = &model.mapping_macros[m.index()];
                         side_effect(&m.read).map(|effect| (m, effect))
                     });

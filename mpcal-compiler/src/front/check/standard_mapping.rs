@@ -20,7 +20,7 @@ const MAX_DEFINITIONS: usize = 16;
 
 /// The kind of value that a contract expects.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Contents {
+pub(super) enum Contents {
     Bool,
     Int,
     Set,
@@ -226,12 +226,18 @@ fn check_use(
             .help(format!("write a value such as `{example}`")),
         );
     }
+    check_budget(model, m, out);
+}
+
+/// Reports a budget of the standard macro `m` that is not a number.
+pub(super) fn check_budget(model: &Model, m: &MappingMacro, out: &mut Diagnostics) {
     if let Some(span) = m
         .budget
         .and_then(|budget| wrong_initial(model, budget, 0, Contents::Int))
     {
+        let message = format!("the budget of `{}` is not a number", m.name);
         out.push(
-            error(format!("the budget of `{}` is not a number", m.name))
+            Diagnostic::error("standard-mapping", m.span, message)
                 .and(span, "the variable is initialized here")
                 .help("initialize it with the number of faults to check, such as `1`"),
         );
@@ -239,7 +245,12 @@ fn check_use(
 }
 
 /// Returns the location of a global variable's initial value if that value is missing or cannot fit.
-fn wrong_initial(model: &Model, global: VariableId, depth: usize, leaf: Contents) -> Option<Span> {
+pub(super) fn wrong_initial(
+    model: &Model,
+    global: VariableId,
+    depth: usize,
+    leaf: Contents,
+) -> Option<Span> {
     let global = model.variable(global);
     match &global.initial {
         Initial::None => Some(global.span),

@@ -168,10 +168,9 @@ impl Lint<'_> {
         else {
             return;
         };
-        if parameter.delivery() == Some(Delivery::Reliable)
-            && self.storage.recovers()
-            && !self.calls_restart()
-        {
+        let loses_messages = parameter.delivery() == Some(Delivery::Reliable)
+            || parameter.backing.kind() == Some(Kind::MessageSet);
+        if loses_messages && self.storage.recovers() && !self.calls_restart() {
             let message = format!(
                 "the messages that `{}` loses in a crash are not checked",
                 mapping.name

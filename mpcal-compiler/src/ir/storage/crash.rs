@@ -35,11 +35,18 @@ pub enum CrashEffect {
     Suspect,
     /// The entry of each process on the node becomes `FALSE`, which ends any crash that the model spells out.
     Recover,
+    /// The node's processes lose their views of a set of messages.
+    ForgetViews,
 }
 
 impl CrashEffect {
     /// Returns the effect on `global`, or `None` if it keeps its value. `all` is the storage of all instances.
     pub(crate) fn of(all: &[ProcessStorage<'_>], global: VariableId) -> Option<Self> {
+        let mut parameters = all.iter().flat_map(|storage| &storage.parameters);
+        if parameters.any(|parameter| parameter.views == Some(global)) {
+            return Some(Self::ForgetViews);
+        }
+
         let users = || ProcessStorage::parameters_over(all, global);
         let own_effects = users().filter_map(|user| {
             let index_count = user.index_count;

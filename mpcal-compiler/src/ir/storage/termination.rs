@@ -1,7 +1,7 @@
 //! The reachability of `Done` in a process that runs on a node.
 
 use super::{Backing, ProcessStorage};
-use crate::ir::normal::{Block, End, Jump, Normal, Section, Step};
+use crate::ir::normal::{Block, Body, End, Jump, Normal, Section, Step};
 use crate::ir::resolved::ExprKind;
 use crate::ir::standard::Kind;
 
@@ -39,6 +39,61 @@ pub(crate) fn last_section<'n>(
         }
     }
     None
+}
+
+/// Returns the sections that a process may run again and again without a way to `Done`, with those of the procedures
+/// that they call.
+pub(crate) fn endless_sections<'n>(
+    normal: &'n Normal,
+    storage: &ProcessStorage<'_>,
+) -> Vec<&'n Section> {
+    let archetype = &normal.archetypes[storage.process.archetype.index()];
+    let mut endless: Vec<&Section> = archetype
+        .sections
+        .iter()
+        .filter(|section| {
+            let jumps = later_jumps(archetype, section, storage);
+            jumps.contains(&&Jump::Label(section.label)) && !jumps.contains(&&Jump::Done)
+        })
+        .collect();
+
+    let mut called = Vec::new();
+    let mut next = 0;
+    while let Some(&section) = endless.get(next) {
+        next += 1;
+        for end in possible_ends(&section.block, storage) {
+            if let End::Call(procedure, ..) = end {
+                if !called.contains(procedure) {
+                    called.push(*procedure);
+                    endless.extend(&normal.procedures[procedure.index()].sections);
+                }
+            }
+        }
+    }
+    endless
+}
+
+/// Returns the jumps of `body` that a node can take in the section `first` or after it.
+fn later_jumps<'n>(
+    body: &'n Body,
+    first: &'n Section,
+    storage: &ProcessStorage<'_>,
+) -> Vec<&'n Jump> {
+    let mut jumps = Vec::new();
+    let mut pending = vec![first];
+    while let Some(section) = pending.pop() {
+        for end in possible_ends(&section.block, storage) {
+            let (End::Goto(jump) | End::Call(_, _, Some(jump))) = end else {
+                continue;
+            };
+            if !jumps.contains(&jump) {
+                jumps.push(jump);
+                let is_target = |next: &&Section| *jump == Jump::Label(next.label);
+                pending.extend(body.sections.iter().find(is_target));
+            }
+        }
+    }
+    jumps
 }
 
 /// Returns the jumps, calls and returns of `block` that a node can reach.

@@ -27,9 +27,19 @@ impl Generator<'_> {
                         self.variables[global.index()],
                         &types,
                     );
+                    if let Some(views) = mapping.and_then(|id| model.views_of(id)) {
+                        self.constrain_views(self.variables[views.index()], &types);
+                    }
                 }
             }
         }
+    }
+
+    /// Constrains `views`, the type of the variable in which a `MessageSet` keeps each process's view.
+    fn constrain_views(&mut self, views: TypeId, parameter: &RefTypeVars) {
+        let process = self.solver.fresh();
+        let per_process = self.solver.term(Term::Function(process, parameter.read));
+        self.solver.require_same(views, per_process);
     }
 
     /// Constrains `variable`, the type of a global variable, and `parameter`, the types with which it is accessed.
@@ -42,6 +52,7 @@ impl Generator<'_> {
         let [process, receiver, value] = [(); 3].map(|()| self.solver.fresh());
         let mut stored = match contents {
             Contents::Plain => value,
+            Contents::Messages => self.solver.term(Term::Set(value)),
             Contents::PerProcess => self.solver.term(Term::Function(process, value)),
             Contents::Mailbox | Contents::Mailboxes => {
                 let queue = self.solver.term(Term::Seq(value));
@@ -52,6 +63,9 @@ impl Generator<'_> {
         if contents == Contents::Mailbox {
             self.solver.require_same(value, parameter.read);
             self.solver.require_same(value, parameter.write);
+        } else if contents == Contents::Messages {
+            self.solver.require_same(stored, parameter.read);
+            self.solver.require_same(stored, parameter.write);
         } else if contents == Contents::Mailboxes {
             let messages = self.solver.term(Term::Function(receiver, value));
             self.solver.require_same(messages, parameter.write);

@@ -49,7 +49,7 @@ pub(super) fn indices(initial: &Value) -> Vec<Value> {
 
 impl Usage {
     /// Records that the process uses a link, on which it receives at the indices `inboxes`.
-    fn join_link(&self, plan: &mut Plan, inboxes: Vec<Value>) {
+    pub(super) fn join_link(&self, plan: &mut Plan, inboxes: Vec<Value>) {
         let channel = self.target.channel();
         let process = self.target.process;
         self.configurable(plan, &["capacity", "max_frame", "max_message"]);

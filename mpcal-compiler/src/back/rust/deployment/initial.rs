@@ -74,7 +74,7 @@ impl Slot<'_> {
 
     /// Returns `true` if the default resource needs the domain of the variable's initial value.
     pub(super) fn needs_domain(&self) -> bool {
-        !self.types.indices.is_empty()
+        (!self.types.indices.is_empty() || self.kind() == Some(Kind::MessageSet))
             && self
                 .standard
                 .is_some_and(|standard| standard.needs_domain(self.keys.is_some()))

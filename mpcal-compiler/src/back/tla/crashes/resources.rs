@@ -49,6 +49,7 @@ impl CrashPrinter<'_> {
             }
             Some(CrashEffect::Suspect) => self.set_down(global, &node, "TRUE"),
             Some(CrashEffect::Recover) => self.set_down(global, &node, "FALSE"),
+            Some(CrashEffect::ForgetViews) => self.forget_views(global),
             None => self.keep_repeatable(global),
         }
     }
@@ -109,6 +110,13 @@ impl CrashPrinter<'_> {
                 &format!("{}[self] \\cup {grantors}", leases.entry),
             )),
         );
+    }
+
+    /// Removes the views that the node's processes have of a set of messages.
+    fn forget_views(&mut self, global: VariableId) {
+        let name = self.variable(global);
+        let others = format!("self \\in (DOMAIN {name}) \\ {}", self.name("node"));
+        self.assign(name, &function(&others, &format!("{name}[self]")));
     }
 
     /// Removes the pending calls of the processes that start over.

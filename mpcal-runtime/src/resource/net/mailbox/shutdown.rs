@@ -28,6 +28,17 @@ impl AnyMailboxes {
         indices
     }
 
+    /// Drops the messages that wait for the mailbox `index`, whose receiver has finished.
+    pub(crate) fn abandon(&self, index: &Value) {
+        for endpoint in self.endpoints() {
+            for (other, outbox) in endpoint.routes.outboxes() {
+                if other.as_value() == *index {
+                    outbox.abandon();
+                }
+            }
+        }
+    }
+
     /// Returns the index and the length of each durable outbox that is not empty.
     ///
     /// Also logs the acknowledgements so far, so that a restarted node does not take those messages for undelivered.

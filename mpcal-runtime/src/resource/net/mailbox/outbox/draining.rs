@@ -53,6 +53,13 @@ impl Outbox {
         self.delivery == Delivery::Reliable && !self.is_empty() && !self.is_handed_over()
     }
 
+    /// Drops the queued messages as if the receiver had acknowledged them.
+    pub(in super::super) fn abandon(&self) {
+        self.acknowledge(u64::MAX);
+        let mut queue = self.queue.lock();
+        (queue.transfer, queue.oversized) = (None, None);
+    }
+
     fn is_handed_over(&self) -> bool {
         if !self.has_connected.load(Ordering::SeqCst) {
             return false;
