@@ -10,6 +10,7 @@
 //! * `contract`: the facts that mapping macros declare about their resources.
 //! * `environment`: the choices that mapping macros leave to the environment.
 //! * `observed`: the local variables and labels that mapping macros read.
+//! * `operator_reads`: the reads of global variables that operators make for archetypes.
 //! * `overrides`: the entries of the configuration that passes after name resolution apply.
 //! * `trees`: a resolved model bundled with its normal form.
 //! * `types`: the static types that inference assigns.
@@ -35,6 +36,7 @@ pub(crate) mod normal;
 pub(crate) mod observed;
 pub(crate) mod opaque;
 pub(crate) mod open_sets;
+pub(crate) mod operator_reads;
 pub(crate) mod origins;
 pub(crate) mod overrides;
 pub(crate) mod patterns;

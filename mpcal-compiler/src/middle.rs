@@ -11,6 +11,7 @@
 //! 7. `plan` rewrites expressions so that they build and scan less, and `cost` states what remains.
 //!
 //! `environment` adds the environment's steps for the checker and the translations.
+//! `operator_reads` turns the reads of global variables by operators into steps, for `normalize` and `specialize`.
 //! `blockers` finds the elements of a `with` that the runtime may skip.
 //! `recorded` is a separate pass over the normal form that prepares a model for trace validation with TLC.
 
@@ -23,6 +24,7 @@ pub(crate) mod fingerprint;
 pub(crate) mod infer;
 pub(crate) mod monomorphize;
 pub(crate) mod normalize;
+pub(crate) mod operator_reads;
 pub(crate) mod plan;
 pub mod recorded;
 pub(crate) mod specialize;

@@ -3,6 +3,7 @@
 mod accepted;
 mod dependencies;
 mod loops;
+mod operator_reads;
 mod overrides;
 mod renamings;
 mod tail_calls;

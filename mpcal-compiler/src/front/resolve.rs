@@ -88,6 +88,8 @@ struct ModelBuilder<'a, 'd> {
     instance_parameters: Vec<BoundId>,
     /// The meaning of `@` in each assignment that is being resolved. For `x[i] := @ + 1`, the entry is `x[i]`.
     old_values: Vec<Expr>,
+    /// The targets of the assignments to a part of a `ref` parameter's value, which need a plain variable.
+    partial_writes: Vec<(VariableId, Span)>,
     procedures: HashMap<Symbol, ProcedureId>,
     globals: HashMap<Symbol, VariableId>,
     /// The variables that a procedure may use without declaring them: the global variables, and the local variables of
@@ -167,6 +169,7 @@ pub(crate) fn resolve(
         last_extended: model_module.extends.last().map(|name| name.span),
         instance_parameters: Vec::new(),
         old_values: Vec::new(),
+        partial_writes: Vec::new(),
         procedures: HashMap::new(),
         globals: HashMap::new(),
         capturable: Vec::new(),
@@ -361,7 +364,6 @@ impl<'a> ModelBuilder<'a, '_> {
             self.scope.clear();
         }
         self.replace_early();
-        self.propagate_captures(&hidden);
         for a in &block.archetypes {
             let parameters = self.parameters(&a.parameters);
             let locals: Vec<_> = a
@@ -371,8 +373,7 @@ impl<'a> ModelBuilder<'a, '_> {
                 .collect();
             self.open(&parameters, &locals);
             self.initials(&a.variables, &locals);
-            let mut body = self.stmts(&a.body);
-            self.reject_captures(&mut body, a.name.span);
+            let body = self.stmts(&a.body);
             self.scope.clear();
             let name = a.name.text;
             let span = a.name.span;
@@ -385,6 +386,8 @@ impl<'a> ModelBuilder<'a, '_> {
                 is_durable: a.is_durable,
             });
         }
+        self.propagate_captures(&hidden);
+        self.reject_captures();
         let archetypes: HashMap<Symbol, usize> = block
             .archetypes
             .iter()
@@ -400,6 +403,7 @@ impl<'a> ModelBuilder<'a, '_> {
             };
             self.model.processes.extend(process);
         }
+        self.reject_partial_writes();
         self.expand_restarts(block.archetypes.len());
     }
 
@@ -578,7 +582,7 @@ impl<'a> ModelBuilder<'a, '_> {
         self.extend_calls(&mut body, &captures);
         self.scope.clear();
         self.replace_early();
-        let used = self.captured_by(&body, &[], &parameters[..globals.len()]);
+        let used = self.captured_by(&body, &[], &parameters[..globals.len()], true);
         let (parameters, arguments): (Vec<_>, Vec<_>) = used
             .into_iter()
             .map(|n| (parameters[n], Argument::Ref(globals[n], 0, Span::default())))

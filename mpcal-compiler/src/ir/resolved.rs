@@ -6,6 +6,7 @@
 pub(crate) mod dependencies;
 mod mapping;
 mod properties;
+pub(crate) mod referents;
 mod variables;
 mod visit;
 
@@ -139,6 +140,8 @@ pub struct Model {
     pub(crate) open_sets: Vec<ConstantId>,
     /// The state of processes that mapping macros read.
     pub(crate) observed: super::observed::ObservedState,
+    /// The reads of global variables that operators make for archetypes.
+    pub(crate) operator_reads: super::operator_reads::OperatorReads,
     /// `true` if each use of an operator is typed separately.
     pub(crate) specializes_operators: bool,
     /// The edition. It is set only in the specialized form, from which types and Rust are derived.
@@ -507,8 +510,8 @@ pub enum Target {
     /// A write through a `ref` parameter, as in `p[i] := e`. The list has one index expression for each `[_]` in the
     /// parameter's declaration.
     Write(VariableId, Vec<Expr>),
-    /// An assignment to part of the value of a `ref` parameter, such as `p[i].f`, where `p` is declared without `[_]`.
-    /// The rest of the value stays unchanged.
+    /// An assignment to part of the value of a `ref` parameter, such as `p[i].f`. The path starts with one index for
+    /// each `[_]` of the parameter, and is longer than that. The rest of the value stays unchanged.
     Part(VariableId, Vec<PathStep>),
     /// An assignment to `$variable` inside a mapping macro. The path selects the part to assign, as in
     /// `$variable[i].f`, and is empty for the whole value.

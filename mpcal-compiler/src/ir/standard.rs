@@ -19,6 +19,8 @@ pub(crate) struct Row {
     /// `true` if a process with this macro is written to recover from a crash, so that its node logs its calls.
     pub(crate) implies_recovery: bool,
     pub(crate) blocking: Blocking,
+    /// `true` if a read yields the process's view of the variable, so that operators read through the macro too.
+    pub(crate) is_view: bool,
     /// `true` if the macro's argument limits the messages in transit.
     has_capacity: bool,
     /// `true` if the `read` block chooses among samples, whereas a node may get any value of their type.
@@ -115,6 +117,7 @@ const fn row(kind: Kind, resource: &'static str) -> Row {
         crash: None,
         implies_recovery: false,
         blocking: Blocking::Unknown,
+        is_view: false,
         has_capacity: false,
         has_samples: false,
         assumption: None,

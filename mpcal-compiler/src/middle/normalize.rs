@@ -12,14 +12,16 @@ mod message_sets;
 
 use std::collections::{HashMap, HashSet};
 
+use super::operator_reads;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::alpha_rename::free::bound_by;
+use crate::ir::alpha_rename::AlphaRenamer;
 use crate::ir::normal::{Block, Body, End, Jump, MappingBody, Normal, Section, Step};
 use crate::ir::resolved::{
     Argument, BoundId, Expr, ExprKind, Label, MappingMacro, Model, PathStep, Stmt, StmtKind,
-    Target, Update, VariableId,
+    Target, Update, VariableId, VariableKind,
 };
 
 /// Converts `model` to normal form. Each archetype and procedure becomes a list of critical sections that end in
@@ -63,6 +65,9 @@ pub(crate) fn normalize(model: &mut Model, out: &mut Diagnostics) -> Normal {
 
     message_sets::share_views(model, &mut normal, &sets);
     model.environment.extract(&mut normal);
+    operator_reads::read_initial_values(model);
+    operator_reads::read_views(model, &mut normal);
+    operator_reads::record_accesses(model, &normal);
     normal
 }
 
@@ -428,25 +433,38 @@ impl<'s> Normalizer<'s, '_, '_> {
     }
 
     /// Translates an assignment to part of a `ref` parameter, such as `x.f := e`, into a read-modify-write of the whole
-    /// value. Appends the IR statement that reads the value to `out`, and returns the IR statement that writes it back.
+    /// value, or of the element if the parameter has indices. Appends the read to `out`, and returns the write.
     ///
     /// The read must come directly before the write. In `x.f := 1 || x.g := 2`, the second read then sees the new
     /// `x.f`.
     fn write_part(
         &mut self,
         parameter: VariableId,
-        path: Vec<PathStep>,
+        mut path: Vec<PathStep>,
         value: Expr,
         (span, group): (Span, Option<u32>),
         out: &mut Vec<Step>,
     ) -> Step {
+        let mut indices = Vec::new();
+        if let VariableKind::Ref(count) = self.model.variable(parameter).kind {
+            for step in path.drain(..count) {
+                if let PathStep::Index(index) = step {
+                    indices.push(index);
+                }
+            }
+        }
+        let copies = indices
+            .iter()
+            .map(|index| AlphaRenamer::new(self.model).copy(index))
+            .collect();
+
         let bound = self.model.new_bound(self.read_name(parameter), span, 0);
         let origin = value.id;
         self.model.regions.add_read(bound, origin);
         out.push(Step::Read {
             bound,
             parameter,
-            indices: Vec::new(),
+            indices: copies,
             span,
         });
         let base = Box::new(self.model.expr(ExprKind::Bound(bound), span));
@@ -458,7 +476,7 @@ impl<'s> Normalizer<'s, '_, '_> {
         self.model.regions.inherit(value.id, origin);
         Step::Write {
             parameter,
-            indices: Vec::new(),
+            indices,
             value,
             group,
             span,

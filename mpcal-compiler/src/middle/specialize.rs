@@ -51,6 +51,7 @@ pub(crate) fn specialize(model: &mut Model, normal: &mut Normal) {
     error_label::add_error_sections(normal);
     program_counter::program_counter(model, normal);
     mirrors::add_mirrors(model, normal);
+    super::operator_reads::read_elements(model, normal);
     globals::pass_globals(model, normal);
     let mut cx = Specializer {
         model,

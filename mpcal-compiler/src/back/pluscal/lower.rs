@@ -291,8 +291,28 @@ impl Lowerer<'_, '_> {
     fn initial(&mut self, frame: &VariableMap, variable: VariableId) -> Initial {
         match self.lowered.model.variable(variable).initial.clone() {
             Initial::None => Initial::None,
-            Initial::Value(e) => Initial::Value(self.expr(frame, &e)),
-            Initial::Element(e) => Initial::Element(self.expr(frame, &e)),
+            Initial::Value(e) => Initial::Value(self.initializer(frame, &e)),
+            Initial::Element(e) => Initial::Element(self.initializer(frame, &e)),
+        }
+    }
+
+    /// Returns the rewritten initializer `e`, which names the plain variable behind each declared `ref` that it reads.
+    fn initializer(&mut self, frame: &VariableMap, e: &Expr) -> Expr {
+        let mut e = self.expr(frame, e);
+        self.name_referents(frame, &mut e);
+        e
+    }
+
+    fn name_referents(&mut self, frame: &VariableMap, e: &mut Expr) {
+        e.each_child_mut(&mut |child| self.name_referents(frame, child));
+        let ExprKind::Read(parameter, indices) = &e.kind else {
+            return;
+        };
+
+        let is_declared = !self.lowered.model.hidden.contains_key(parameter);
+        let target = frame.refs.get(parameter);
+        if let Some(target) = target.filter(|target| is_declared && target.mapping.is_none()) {
+            *e = self.indexed_variable(target.variable, indices, e.span);
         }
     }
 

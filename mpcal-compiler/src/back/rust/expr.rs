@@ -247,17 +247,7 @@ impl Emitter<'_> {
                 }
             },
             ExprKind::DefaultInit => Code::owned(rust!(rt::Value::DEFAULT_INIT), Type::Value),
-            ExprKind::Variable(id) if self.is_hidden_global(*id, s) => {
-                let what = format!(
-                    "an operator that mentions the global variable `{}`",
-                    self.model.variable(*id).name
-                );
-                self.unsupported_expr(
-                    e,
-                    &what,
-                    "an archetype cannot see global variables: pass the value to the operator",
-                )
-            }
+            ExprKind::Variable(id) if self.is_hidden_global(*id, s) => self.hidden_global(e, *id),
             ExprKind::Variable(id) => self.variable(*id, s),
             ExprKind::Bound(id) => self.mark_last_use(e, self.bound(*id, s), s),
             ExprKind::Constant(id) if self.model.constant_tag(*id).is_some() => {
@@ -437,6 +427,20 @@ impl Emitter<'_> {
     /// Reports `e` as unsupported and returns a placeholder, so that generation can continue and report further errors.
     pub(super) fn unsupported_expr(&self, e: &Expr, what: &str, why: &str) -> Code {
         self.unsupported(e.span, what, why);
+        Code::owned(rust!(rt::Value::DEFAULT_INIT), Type::Value)
+    }
+
+    /// Reports an operator's read of a global variable that no `ref` parameter can make.
+    fn hidden_global(&self, e: &Expr, global: VariableId) -> Code {
+        let name = self.model.variable(global).name;
+        let refusal = self.model.operator_reads.refusals.get(&(e.span, global));
+        self.report(refusal.cloned().unwrap_or_else(|| {
+            let message =
+                format!("an operator cannot read the global variable `{name}` here in Rust");
+            Diagnostic::error("rust-unsupported", e.span, message)
+                .because(format!("no plain `ref` parameter holds all of `{name}`"))
+                .help("pass the value to the operator, or call the operator in a statement")
+        }));
         Code::owned(rust!(rt::Value::DEFAULT_INIT), Type::Value)
     }
 

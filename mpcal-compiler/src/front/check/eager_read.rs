@@ -10,9 +10,8 @@ use super::bodies;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators::Op;
 use crate::front::resolve::{each_expr, each_inside};
-use crate::ir::resolved::{
-    Argument, Expr, ExprKind, MappingMacroId, Model, Stmt, StmtKind, VariableId, VariableKind,
-};
+use crate::ir::resolved::referents::{Referent, Referents};
+use crate::ir::resolved::{Expr, ExprKind, MappingMacroId, Model, Stmt, StmtKind, VariableId};
 
 pub(super) fn check(model: &Model, out: &mut Diagnostics) {
     let mapped = mapped(model);
@@ -47,43 +46,13 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
 }
 
 /// Returns, for each `ref` parameter, the mapping macros that its reads and writes may go through.
-///
-/// An archetype's parameter gets its macros from the process declarations. A procedure's parameter inherits the macros
-/// of every parameter that is passed to it, through any chain of calls.
 pub(super) fn mapped(model: &Model) -> BTreeMap<VariableId, BTreeSet<MappingMacroId>> {
-    let mut found: BTreeMap<VariableId, BTreeSet<MappingMacroId>> = BTreeMap::new();
-    for process in &model.processes {
-        let parameters = &model.archetypes[process.archetype.index()].parameters;
-        for (parameter, mapping) in parameters.iter().zip(&process.mappings) {
-            found.entry(*parameter).or_default().extend(mapping);
-        }
-    }
-    let mut passed = Vec::new();
-    for (body, ..) in bodies(model) {
-        each_inside(body, &mut |s| {
-            if let StmtKind::Call(id, arguments) = &s.kind {
-                for (argument, parameter) in arguments
-                    .iter()
-                    .zip(&model.procedures[id.index()].parameters)
-                {
-                    if let Argument::Ref(from, ..) = argument {
-                        passed.push((*from, *parameter));
-                    }
-                }
-            }
-        });
-    }
-    loop {
-        let before: usize = found.values().map(BTreeSet::len).sum();
-        for (from, to) in &passed {
-            let more = found.get(from).cloned().unwrap_or_default();
-            found.entry(*to).or_default().extend(more);
-        }
-        if found.values().map(BTreeSet::len).sum::<usize>() == before {
-            found.retain(|id, _| matches!(model.variable(*id).kind, VariableKind::Ref(_)));
-            return found;
-        }
-    }
+    let referents = Referents::new(model);
+    let mappings = |id| referents.of(id).filter_map(Referent::mapping).collect();
+    let ids = (0..model.variables.len() as u32).map(VariableId);
+    ids.filter(|id| referents.of(*id).next().is_some())
+        .map(|id| (id, mappings(id)))
+        .collect()
 }
 
 /// Returns a description of the first side effect of a mapping macro's `read` body, or `None` if it has none.

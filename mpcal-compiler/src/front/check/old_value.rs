@@ -8,25 +8,17 @@ use std::collections::{HashMap, HashSet};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::ir::normal::{Block, Normal, Step};
-use crate::ir::resolved::{Argument, Expr, ExprKind, Model, VariableId};
+use crate::ir::resolved::referents::{Referent, Referents};
+use crate::ir::resolved::{Expr, ExprKind, Model, VariableId};
 
 /// Warns when a critical section assigns a global variable and then calls an operator that reads the variable. The
 /// operator sees the value from the start of the critical section, not the assigned value.
 pub(crate) fn warn_old_values(model: &Model, normal: &Normal, out: &mut Diagnostics) {
     let needs = model.globals_of_operators();
-    let mut passed: HashMap<_, Vec<_>> = HashMap::new();
-    for process in &model.processes {
-        let parameters = &model.archetypes[process.archetype.index()].parameters;
-        for (parameter, argument) in parameters.iter().zip(&process.arguments) {
-            if let Argument::Ref(global, ..) = argument {
-                passed.entry(*parameter).or_default().push(*global);
-            }
-        }
-    }
     let mut cx = OldValueFinder {
         model,
         needs,
-        passed,
+        referents: Referents::new(model),
         seen: HashSet::new(),
         out,
     };
@@ -84,8 +76,7 @@ struct OldValueFinder<'m> {
     model: &'m Model,
     /// The global variables that each user-defined operator mentions, indexed by operator id.
     needs: Vec<Vec<VariableId>>,
-    /// A map from each `ref` parameter of an archetype to the global variables that process declarations pass for it.
-    passed: HashMap<VariableId, Vec<VariableId>>,
+    referents: Referents,
     /// The locations of the operator calls that this lint has already warned about, so that each gets only one warning.
     seen: HashSet<Span>,
     out: &'m mut Diagnostics,
@@ -121,11 +112,9 @@ impl OldValueFinder<'_> {
             } = step
             {
                 let hidden = self.model.hidden.get(parameter).copied().flatten();
-                for global in hidden
-                    .iter()
-                    .chain(self.passed.get(parameter).into_iter().flatten())
-                {
-                    written.add(*global, *group, *span);
+                let passed = self.referents.of(*parameter).filter_map(Referent::global);
+                for global in hidden.into_iter().chain(passed) {
+                    written.add(global, *group, *span);
                 }
             }
             let mut after = written.clone();

@@ -67,13 +67,14 @@ impl ModelBuilder<'_, '_> {
     /// Returns the outer variables that `body` and the initializers of `locals` use, as indices into `capturable`.
     ///
     /// `hidden` holds the implicit `ref` parameter that stands for each outer variable. A variable counts as used if
-    /// the code mentions that parameter. A global variable also counts as used if the code calls an operator that reads
-    /// it.
+    /// the code mentions that parameter. With `includes_operators`, a global variable also counts as used if the code
+    /// calls an operator that reads it.
     pub(super) fn captured_by(
         &self,
         body: &[Stmt],
         locals: &[VariableId],
         hidden: &[VariableId],
+        includes_operators: bool,
     ) -> Vec<usize> {
         let mut used = stmt::variables_used(body);
         let mut operators = Vec::new();
@@ -89,7 +90,9 @@ impl ModelBuilder<'_, '_> {
             .iter()
             .flat_map(|o| &of_operators[o.index()])
             .collect();
-        let by_operator = |o: &CapturedVariable| o.global.is_some_and(|g| mentioned.contains(&g));
+        let by_operator = |o: &CapturedVariable| {
+            includes_operators && o.global.is_some_and(|g| mentioned.contains(&g))
+        };
         (0..hidden.len())
             .filter(|n| used.contains(&hidden[*n]) || by_operator(&self.capturable[*n]))
             .collect()
@@ -101,14 +104,6 @@ impl ModelBuilder<'_, '_> {
     /// arguments. For each procedure, `hidden` lists the parameters that it could need; only those in use are added.
     pub(super) fn propagate_captures(&mut self, hidden: &[Vec<VariableId>]) {
         let count = hidden.len();
-        let mut needs: Vec<HashSet<usize>> = (0..count)
-            .map(|n| {
-                let procedure = &self.model.procedures[n];
-                self.captured_by(&procedure.body, &procedure.locals, &hidden[n])
-                    .into_iter()
-                    .collect()
-            })
-            .collect();
         let calls: Vec<HashSet<usize>> = (0..count)
             .map(|n| {
                 let mut found = HashSet::new();
@@ -116,6 +111,28 @@ impl ModelBuilder<'_, '_> {
                     found.insert(callee);
                 });
                 found
+            })
+            .collect();
+
+        // In the procedures of an archetype, operators read through the declared parameters.
+        let mut pending = Vec::new();
+        for archetype in &mut self.model.archetypes {
+            each_call(&mut archetype.body, &mut |callee, _| pending.push(callee));
+        }
+        let mut of_archetypes = HashSet::new();
+        while let Some(callee) = pending.pop() {
+            if of_archetypes.insert(callee) {
+                pending.extend(&calls[callee]);
+            }
+        }
+
+        let mut needs: Vec<HashSet<usize>> = (0..count)
+            .map(|n| {
+                let procedure = &self.model.procedures[n];
+                let is_plain = !of_archetypes.contains(&n);
+                self.captured_by(&procedure.body, &procedure.locals, &hidden[n], is_plain)
+                    .into_iter()
+                    .collect()
             })
             .collect();
         // Fixed-point iteration: the sets only grow, so the loop terminates.
@@ -246,11 +263,18 @@ impl ModelBuilder<'_, '_> {
         }
     }
 
-    /// Reports each call in an archetype's `body` to a procedure that uses global or process variables. An archetype
-    /// has no access to such variables, so it cannot pass them to the procedure.
-    pub(super) fn reject_captures(&mut self, body: &mut [Stmt], at: Span) {
-        let mut problems = Vec::new();
-        each_call(body, &mut |callee, _| {
+    /// Reports each call in an archetype of a procedure that uses global or process variables. An archetype has no
+    /// access to such variables, so it cannot pass them to the procedure.
+    pub(super) fn reject_captures(&mut self) {
+        let mut calls = Vec::new();
+        for archetype in &mut self.model.archetypes {
+            let at = archetype.span;
+            each_call(&mut archetype.body, &mut |callee, _| {
+                calls.push((callee, at))
+            });
+        }
+
+        for (callee, at) in calls {
             if let Some(n) = self.captures[callee].first() {
                 let CapturedVariable { name, global } = &self.capturable[*n];
                 let name = &name.text;
@@ -260,7 +284,7 @@ impl ModelBuilder<'_, '_> {
                 } else {
                     "the process variable"
                 };
-                problems.push(
+                self.out.push(
                     Diagnostic::error(
                         "unknown-name",
                         procedure.span,
@@ -273,8 +297,7 @@ impl ModelBuilder<'_, '_> {
                     )),
                 );
             }
-        });
-        problems.into_iter().for_each(|p| self.out.push(p));
+        }
     }
 }
 

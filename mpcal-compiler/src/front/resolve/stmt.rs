@@ -6,6 +6,7 @@ use super::{ModelBuilder, ScopeEntry};
 use crate::base::diagnostic::{count_of, Diagnostic};
 use crate::base::source::Span;
 use crate::ir::regions::RegionKind;
+use crate::ir::resolved::referents::{Referent, Referents};
 use crate::ir::resolved::{
     Argument, Expr, ExprKind, Label, PathStep, Stmt, StmtKind, Target, VariableId, VariableKind,
 };
@@ -305,10 +306,7 @@ impl ModelBuilder<'_, '_> {
     }
 
     /// Resolves an assignment to a `ref` parameter that was declared with `count` indices (`[_]`). The assignment must
-    /// give exactly that many indices.
-    ///
-    /// The exception is an implicit parameter that stands for a global or process variable. It is declared without
-    /// indices, but an assignment to a part of it, such as `x[i].f := e`, is allowed.
+    /// give at least that many indices.
     fn write(
         &mut self,
         id: VariableId,
@@ -317,9 +315,6 @@ impl ModelBuilder<'_, '_> {
         value: Expr,
     ) -> Option<(Target, Expr)> {
         let mut path = self.path(&place.path);
-        if self.model.hidden.contains_key(&id) && !path.is_empty() {
-            return Some((Target::Part(id, path), value));
-        }
         let fields = path.iter().position(|s| matches!(s, PathStep::Field(_)));
         let found = fields.unwrap_or(path.len());
         if found < count {
@@ -327,29 +322,8 @@ impl ModelBuilder<'_, '_> {
             return None;
         }
         if path.len() > count {
-            let v = self.model.variable(id).clone();
-            self.out.push(
-                Diagnostic::error(
-                    "ref-indices",
-                    place.span,
-                    if count == 0 {
-                        format!("a part of `{}` is assigned, which has no indices", v.name)
-                    } else {
-                        format!("`{}` is assigned inside an indexed element", v.name)
-                    },
-                )
-                .because("this would be a hidden read followed by a write")
-                .and(v.span, "declared here")
-                .help(if count == 0 {
-                    format!(
-                        "declare `ref {}[_]`, or read the value, change it with `EXCEPT`, and assign the whole",
-                        v.name
-                    )
-                } else {
-                    "read the value, change it with `EXCEPT`, and assign the whole".to_owned()
-                }),
-            );
-            return None;
+            self.partial_writes.push((id, place.span));
+            return Some((Target::Part(id, path), value));
         }
         let indices = path
             .drain(..)
@@ -362,6 +336,39 @@ impl ModelBuilder<'_, '_> {
             })
             .collect();
         Some((Target::Write(id, indices), value))
+    }
+
+    /// Reports each assignment to a part of a `ref` parameter's value, unless the parameter is always a plain variable.
+    pub(super) fn reject_partial_writes(&mut self) {
+        let referents = Referents::new(&self.model);
+        for &(id, span) in &self.partial_writes {
+            let is_plain =
+                |referent: Referent| referent != Referent::Unknown && referent.mapping().is_none();
+            if referents.of(id).all(is_plain) {
+                continue;
+            }
+
+            let parameter = self.model.variable(id);
+            let name = parameter.name;
+            let remedy = "read the value, change it with `EXCEPT`, and assign the whole";
+            let (message, help) = if parameter.kind == VariableKind::Ref(0) {
+                (
+                    format!("a part of `{name}` is assigned, which has no indices"),
+                    format!("declare `ref {name}[_]`, or {remedy}"),
+                )
+            } else {
+                (
+                    format!("`{name}` is assigned inside an indexed element"),
+                    remedy.to_owned(),
+                )
+            };
+            self.out.push(
+                Diagnostic::error("ref-indices", span, message)
+                    .because("this would be a hidden read followed by a write")
+                    .and(parameter.span, "declared here")
+                    .help(help),
+            );
+        }
     }
 
     /// Reports an error if a statement needs a standard module that the model does not extend. For example, `assert`

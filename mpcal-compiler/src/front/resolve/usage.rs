@@ -2,7 +2,8 @@
 
 use super::stmt;
 use crate::ir::resolved::{
-    Argument, Expr, ExprKind, Initial, Model, Stmt, StmtKind, Target, VariableId, VariableKind,
+    Argument, Expr, ExprKind, Initial, Model, PathStep, Stmt, StmtKind, Target, VariableId,
+    VariableKind,
 };
 
 /// The way in which a body and its callees use a parameter.
@@ -73,8 +74,12 @@ impl Usage {
             match &s.kind {
             StmtKind::Assign(list) => list.iter().for_each(|(target, _)| {
                 self.has_own_entry |= matches!(target, Target::Write(id, indices) if is_own(*id, indices));
+                if let Target::Part(id, path) = target {
+                    self.has_own_entry |= *id == parameter && matches!(path.first(), Some(PathStep::Index(index)) if is_self(index));
+                    self.is_read |= *id == parameter;
+                }
                 self.is_assigned |=
-                    matches!(target, Target::Write(id, _) | Target::Variable(id, _) if *id == parameter);
+                    matches!(target, Target::Write(id, _) | Target::Part(id, _) | Target::Variable(id, _) if *id == parameter);
             }),
             StmtKind::Call(callee, arguments) => {
                 let callee = &model.procedures[callee.index()];

@@ -1,7 +1,7 @@
 //! Analysis of how an archetype uses a `ref` parameter, which decides where the parameter's variable is stored.
 //!
-//! In: the normal form. Out: the accesses through the parameter, including those in procedures, and the indices that
-//! are fixed for the lifetime of a process.
+//! In: the normal form. Out: the accesses through the parameter, including those in procedures and operators, and the
+//! indices that are fixed for the lifetime of a process.
 
 use std::collections::{HashMap, HashSet};
 
@@ -29,6 +29,14 @@ pub(crate) fn accesses<'m>(
     let mut seen = HashSet::new();
     let mut pending = vec![(&normal.archetypes[archetype.index()], parameter)];
     while let Some((body, tracked)) = pending.pop() {
+        let implied = model.operator_reads.implied.iter();
+        for access in implied.filter(|access| access.parameter == tracked) {
+            found.push(Access {
+                is_write: access.is_write,
+                indices: access.indices.iter().collect(),
+            });
+        }
+
         let mut aliases: HashMap<BoundId, &Expr> = HashMap::new();
         let resolve = |aliases: &HashMap<BoundId, &'m Expr>, e: &'m Expr| match e.kind {
             ExprKind::Bound(bound) => aliases.get(&bound).copied().unwrap_or(e),

@@ -19,10 +19,12 @@ use crate::ir::alpha_rename::free::FreeName;
 use crate::ir::alpha_rename::AlphaRenamer;
 use crate::ir::normal::{Block, End, MappingBody, Normal, Step};
 use crate::ir::resolved::dependencies::referenced_operators;
+use crate::ir::resolved::referents::Referents;
 use crate::ir::resolved::{
     Argument, BoundId, Expr, ExprKind, Initial, Model, OperatorId, ProcedureId, Variable,
     VariableId, VariableKind,
 };
+use crate::middle::operator_reads::Routes;
 
 /// Rewrites the model's operators so that they receive global variables as arguments instead of reading them directly.
 /// An operator gets one extra parameter for each global variable that it reads, and every call passes that variable's
@@ -36,12 +38,13 @@ pub(super) fn pass_globals(model: &mut Model, normal: &mut Normal) {
             .for_each(Vec::clear);
     }
     let arities = model.operators.iter().map(|o| o.parameters.len()).collect();
+    let referents = Referents::new(model);
     let mut cx = GlobalPasser {
         model,
         needs,
         arities,
         entries: Vec::new(),
-        hidden_parameters: HashMap::new(),
+        routes: Routes::default(),
     };
     (0..cx.needs.len()).for_each(|n| cx.operator(OperatorId(n as u32)));
     cx.properties();
@@ -50,7 +53,7 @@ pub(super) fn pass_globals(model: &mut Model, normal: &mut Normal) {
     for n in 0..cx.model.archetypes.len() {
         let parameters = cx.model.archetypes[n].parameters.clone();
         cx.body(
-            &parameters,
+            Routes::new(cx.model, &referents, &parameters),
             normal.archetypes[n]
                 .sections
                 .iter_mut()
@@ -60,14 +63,13 @@ pub(super) fn pass_globals(model: &mut Model, normal: &mut Normal) {
     for n in 0..cx.model.procedures.len() {
         let parameters = cx.model.procedures[n].parameters.clone();
         cx.body(
-            &parameters,
+            Routes::new(cx.model, &referents, &parameters),
             normal.procedures[n]
                 .sections
                 .iter_mut()
                 .map(|s| &mut s.block),
         );
     }
-    cx.hidden_parameters.clear();
     for MappingBody { read, write } in &mut normal.mapping_macros {
         for step in read.iter_mut().chain(write) {
             step.each_mut(&mut |s| s.each_expr_mut(&mut |e| cx.pass(e, &GlobalBindings::new())));
@@ -99,9 +101,8 @@ struct GlobalPasser<'m> {
     /// For each procedure, the values that a caller must read so that the procedure's local variables can be
     /// initialized.
     entries: Vec<ProcedureEntry>,
-    /// A map from each global variable to the compiler-generated `ref` parameter that gives access to it. The
-    /// parameters belong to the archetype or procedure that is being rewritten.
-    hidden_parameters: HashMap<VariableId, VariableId>,
+    /// The parameters of the archetype or procedure that is being rewritten.
+    routes: Routes,
 }
 
 impl GlobalPasser<'_> {
@@ -189,21 +190,6 @@ impl GlobalPasser<'_> {
         (1..=self.arities[id.index()])
             .map(|n| self.model.new_bound(format!("item{n}"), span, 0))
             .collect()
-    }
-
-    fn read(&mut self, global: VariableId, span: Span) -> (BoundId, Step) {
-        let parameter = self.hidden_parameters[&global];
-        let name = format!("{}Read", self.model.variable(global).name);
-        let bound = self.model.new_bound(name, span, 0);
-        (
-            bound,
-            Step::Read {
-                bound,
-                parameter,
-                indices: Vec::new(),
-                span,
-            },
-        )
     }
 
     /// Passes global variables to the operators that are called in variable initializers, process identifiers and
@@ -295,9 +281,8 @@ impl GlobalPasser<'_> {
         found
     }
 
-    fn body<'b>(&mut self, parameters: &[VariableId], blocks: impl Iterator<Item = &'b mut Block>) {
-        let global = |p: &VariableId| self.model.hidden.get(p).copied().flatten().map(|g| (g, *p));
-        self.hidden_parameters = parameters.iter().filter_map(global).collect();
+    fn body<'b>(&mut self, routes: Routes, blocks: impl Iterator<Item = &'b mut Block>) {
+        self.routes = routes;
         blocks.for_each(|b| self.section(b));
     }
 
@@ -307,12 +292,6 @@ impl GlobalPasser<'_> {
     /// In PlusCal, an operator sees the values from before the section's assignments. If the section assigns one of
     /// these variables, the variable is therefore read at the very start of the section.
     fn section(&mut self, block: &mut Block) {
-        let mut written = HashSet::new();
-        block.each_step(&mut |s| {
-            if let Step::Write { parameter, .. } = s {
-                written.insert(*parameter);
-            }
-        });
         let mut mentioned = HashSet::new();
         block.each_expr(&mut |e| mentioned.extend(self.needed_globals(e)));
         block.each(&mut |b| {
@@ -320,11 +299,7 @@ impl GlobalPasser<'_> {
                 mentioned.extend(self.entries[callee.index()].globals.keys());
             }
         });
-        let is_old = |g: &VariableId| {
-            self.hidden_parameters
-                .get(g)
-                .is_some_and(|p| written.contains(p))
-        };
+        let is_old = |g: &VariableId| block.any_step(&|step| self.routes.may_change(step, *g));
         let mut old: Vec<_> = mentioned.into_iter().filter(is_old).collect();
         old.sort_unstable();
         let mut bindings = GlobalBindings::new();
@@ -338,8 +313,8 @@ impl GlobalPasser<'_> {
 
     /// Appends a step that reads `global` to `before`, and records the value's name in `bindings`.
     ///
-    /// Does nothing if `global` is already in `bindings`. Also does nothing if the current body has no implicit `ref`
-    /// parameter through which to read `global`.
+    /// Does nothing if `global` is already in `bindings`. Also does nothing if the current body has no `ref`
+    /// parameter through which to read all of `global`.
     fn ensure_read(
         &mut self,
         global: VariableId,
@@ -347,11 +322,20 @@ impl GlobalPasser<'_> {
         bindings: &mut GlobalBindings,
         before: &mut Vec<Step>,
     ) {
-        if self.hidden_parameters.contains_key(&global) && !bindings.contains_key(&global) {
-            let (bound, step) = self.read(global, span);
-            bindings.insert(global, bound);
-            before.push(step);
-        }
+        let parameter = self.routes.whole(global);
+        let Some(parameter) = parameter.filter(|_| !bindings.contains_key(&global)) else {
+            return;
+        };
+
+        let name = format!("{}Read", self.model.variable(global).name);
+        let bound = self.model.new_bound(name, span, 0);
+        bindings.insert(global, bound);
+        before.push(Step::Read {
+            bound,
+            parameter,
+            indices: Vec::new(),
+            span,
+        });
     }
 
     fn block(&mut self, block: &mut Block, mut bindings: GlobalBindings) {
@@ -438,28 +422,32 @@ impl GlobalPasser<'_> {
             .collect();
         for (global, bound) in globals {
             self.ensure_read(global, Span::default(), bindings, before);
-            if let Some(value) = bindings.get(&global) {
-                let value = self.model.expr(ExprKind::Bound(*value), Span::default());
-                before.push(Step::Let {
-                    bound,
-                    value,
-                    author: false,
-                });
-            }
+            let value = match bindings.get(&global) {
+                Some(read) => self.model.expr(ExprKind::Bound(*read), Span::default()),
+                None => {
+                    let initializer = self.model.bound(bound).span;
+                    self.model.expr(ExprKind::Variable(global), initializer)
+                }
+            };
+            before.push(Step::Let {
+                bound,
+                value,
+                author: false,
+            });
         }
     }
 }
 
 /// Passes global variables as arguments to the processes that need them to initialize their local variables.
 ///
-/// This applies to plain PlusCal processes, each of which the compiler represents as an archetype. The archetype gets
-/// one value parameter for each global variable that its initializers read.
+/// An archetype that has a process gets one value parameter for each global variable that its initializers read.
 ///
 /// Only the Rust back end needs this, because the constructor of a generated archetype has no access to global
 /// variables.
 pub(crate) fn pass_initials(model: &mut Model) {
     for p in 0..model.processes.len() {
-        let archetype = model.processes[p].archetype.index();
+        let id = model.processes[p].archetype;
+        let archetype = id.index();
         let mut values: HashMap<VariableId, VariableId> = HashMap::new();
         for local in model.archetypes[archetype].locals.clone() {
             let mut initial = model.variable(local).initial.clone();
@@ -471,10 +459,15 @@ pub(crate) fn pass_initials(model: &mut Model) {
         let mut values: Vec<_> = values.into_iter().collect();
         values.sort_unstable();
         for (global, parameter) in values {
-            let value = model.expr(ExprKind::Variable(global), model.variable(global).span);
             model.archetypes[archetype].parameters.push(parameter);
-            model.processes[p].arguments.push(Argument::Value(value));
-            model.processes[p].mappings.push(None);
+            for instance in p..model.processes.len() {
+                if model.processes[instance].archetype == id {
+                    let value = model.expr(ExprKind::Variable(global), model.variable(global).span);
+                    let process = &mut model.processes[instance];
+                    process.arguments.push(Argument::Value(value));
+                    process.mappings.push(None);
+                }
+            }
         }
     }
 }
