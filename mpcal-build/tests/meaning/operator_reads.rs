@@ -110,3 +110,49 @@ fn a_part_of_a_mapped_element_cannot_be_assigned() {
     let mapped = r"process (p \in 1..2) == instance A(ref x[_]) mapping x[_] via Same;";
     project("Zero == 0", "x[self][1] := 1;", mapped).expect("check m.tla", 1, "error[ref-indices]");
 }
+
+/// Returns a project in which process 2 runs `body` after process 1 has sent the message 1.
+fn with_message_set(body: &str, budget: u32) -> Project {
+    let text = format!(
+        r"EXTENDS Naturals, Sequences, FiniteSets, TLC
+(* --mpcal M {{
+  import MessageSet;
+  define {{
+    Has(n) == \E m \in msgs : m = n
+    RECURSIVE Count(_)
+    Count(n) == IF n = 0 THEN 0 ELSE Count(n - 1) + (IF Has(n) THEN 1 ELSE 0)
+    IsAbove == Cardinality(msgs) + 1 > limit
+  }}
+  archetype A(ref msgs, ref limit) {{
+    a: if (self = 1) {{ msgs := msgs \cup {{1}}; limit := 1; }} else {{ await limit = 1; b: {body} }}
+  }}
+  variables msgs = {{}}, seen = <<>>, stale = {budget}, limit = 0;
+  process (p \in 1..2) == instance A(ref msgs, ref limit) mapping msgs via MessageSet(ref seen, ref stale);
+}} *)"
+    );
+    Project::new(&[
+        ("m.tla", &module("m", &text)),
+        ("m.cfg", "SPECIFICATION Spec"),
+    ])
+}
+
+#[test]
+fn an_operator_sees_the_view_of_a_message_set() {
+    for body in [
+        "assert Has(1);",
+        "assert Count(2) = 1;",
+        "assert SelectSeq(<<1, 2>>, Has) = <<1>>;",
+        "limit := 5; assert IsAbove;",
+    ] {
+        with_message_set(body, 0).expect("verify m.tla", 0, PASSED);
+        with_message_set(body, 1).expect("verify m.tla", 1, "assertion");
+    }
+}
+
+#[test]
+fn an_operator_sees_the_same_view_as_its_step_without_the_new_messages() {
+    let body = r"msgs := msgs \cup {2}; assert ~Has(2) /\ 2 \in msgs /\ Has(1) = (1 \in msgs);";
+    let project = with_message_set(body, 2);
+    project.expect("verify m.tla", 0, PASSED);
+    project.expect("rust m.tla", 0, "self.msgs.read(section");
+}

@@ -229,6 +229,7 @@ table! {
     MessageSet: Row {
         contents: Contents::Messages,
         domain: DomainUse::Elements,
+        is_view: true,
         ..row(Kind::MessageSet, "message_set")
     },
 }

@@ -63,10 +63,10 @@ pub(crate) fn normalize(model: &mut Model, out: &mut Diagnostics) -> Normal {
             .collect(),
     };
 
+    operator_reads::read_views(model, &mut normal);
     message_sets::share_views(model, &mut normal, &sets);
     model.environment.extract(&mut normal);
     operator_reads::read_initial_values(model);
-    operator_reads::read_views(model, &mut normal);
     operator_reads::record_accesses(model, &normal);
     normal
 }

@@ -84,13 +84,6 @@ impl<'a> Hoister<'a> {
                 self.enter(take(branch));
                 *branch = self.leave();
             }
-
-            // The translation of `with (x = read)` drops the name of the read.
-            if let Step::Let { value, .. } = &step {
-                if let ExprKind::Bound(read) = value.kind {
-                    self.shared.remove(&read);
-                }
-            }
             self.path.push((self.depth, step));
         }
     }
