@@ -7,6 +7,10 @@
 //! A path that stays enabled is therefore taken after at most as many commits as there are paths. Fairness has to cover
 //! whole paths: rotating each choice independently can miss a combination forever.
 //!
+//! The tree changes with the sets of `with`. Elements that a set gains during its turn wait for its next turn, and a set
+//! that shrinks below the starting point ends its turn. Otherwise one branch of an `either` could keep the turn forever,
+//! which the annotation `@fair` assumes it does not.
+//!
 //! If every path is blocked and one of them has read from an inbox with further messages, a *selective* round follows.
 //! In that round, a read of a standard link is a choice too, among the senders. A selective round also starts now and
 //! then after just one such path has blocked, so that a branch that is always enabled cannot starve a sender.
@@ -14,17 +18,20 @@
 /// The number of steps at one label that reject a first message, of which one starts its selective round early.
 const SELECTION_PERIOD: u32 = 8;
 
+/// The index of an alternative, and the number of alternatives.
+type Choice = (usize, usize);
+
 /// The state that resolves one archetype's nondeterministic choices (`either` and `with`). It tries the combinations of
 /// choices in round-robin order, so that no combination is starved.
 #[derive(Debug, Default)]
 pub(crate) struct Chooser {
     /// The choices to try first the next time that each critical section runs, keyed by the section's label. Each list
     /// has one alternative for each `either` or `with`, in order of execution. The starting point rotates, so that the
-    /// alternatives take turns.
+    /// alternatives take turns. The number beside each alternative is the least that its choice has had during this turn.
     ///
     /// The second table is for selective rounds, whose trees have another shape. An archetype has few labels with choices,
     /// so a scan costs less than hashing the label.
-    starts: [Vec<(&'static str, Vec<usize>)>; 2],
+    starts: [Vec<(&'static str, Vec<Choice>)>; 2],
     /// The label of the current critical section.
     label: &'static str,
     /// `true` during a selective round.
@@ -67,13 +74,12 @@ impl Chooser {
 
     #[inline]
     fn begin_round(&mut self) {
-        match self.starts[usize::from(self.is_selective)]
-            .iter()
-            .find(|(label, _)| *label == self.label)
-        {
-            Some((_, start)) => self.start.clone_from(start),
-            None => self.start.clear(),
+        let starts = &self.starts[usize::from(self.is_selective)];
+        self.start.clear();
+        if let Some((_, start)) = starts.iter().find(|(label, _)| *label == self.label) {
+            self.start.extend(start.iter().map(|(chosen, _)| *chosen));
         }
+
         self.plan.clone_from(&self.start);
         self.trace.clear();
         (self.wrapped, self.is_forced) = (false, false);
@@ -243,9 +249,42 @@ impl Chooser {
         if at == starts.len() {
             starts.push((label, Vec::new()));
         }
-        let next = &mut starts[at].1;
-        if !successor(&self.trace, next) {
-            next.clear();
+
+        let start = &mut starts[at].1;
+        if self.wrapped {
+            start.clear();
+        }
+        advance(start, &self.trace);
+    }
+}
+
+/// Moves the `start` of a round past the path `committed`, or empties it if that was the last path.
+///
+/// The start never moves back, and the choices that it is inside never gain alternatives, so it reaches the end.
+fn advance(start: &mut Vec<Choice>, committed: &[Choice]) {
+    let mut followed = committed.len();
+    let mut kept = 0;
+    for ((planned, limit), &(chosen, count)) in start.iter_mut().zip(committed) {
+        if chosen < *planned {
+            // The planned alternative no longer exists.
+            followed = kept;
+            break;
+        }
+
+        let has_moved = chosen > *planned;
+        (*planned, *limit) = (chosen, count.min(*limit));
+        kept += 1;
+        if has_moved {
+            break;
+        }
+    }
+    start.truncate(kept);
+    start.extend_from_slice(&committed[kept..followed]);
+
+    while let Some((chosen, count)) = start.pop() {
+        if chosen + 1 < count {
+            start.push((chosen + 1, count));
+            return;
         }
     }
 }
@@ -370,6 +409,36 @@ mod tests {
         chooser.committed("l");
         let paths = round(&mut chooser, two_by_three);
         assert_eq!(paths, [[0, 2], [1, 0], [1, 1], [1, 2], [0, 0], [0, 1]]);
+    }
+
+    /// Returns how often the second branch of an `either` is taken in 100 steps that never block. The first branch has
+    /// a `with` for each of the `sizes` of the step's number.
+    fn turns_of_second_branch(sizes: impl Fn(usize) -> Vec<usize>) -> usize {
+        let mut chooser = Chooser::default();
+        let mut count = 0;
+        for step in 0..100 {
+            chooser.begin("l");
+            if chooser.choose(2) == 1 {
+                count += 1;
+            } else {
+                for size in sizes(step) {
+                    chooser.choose(size);
+                }
+            }
+            chooser.committed("l");
+        }
+        count
+    }
+
+    #[test]
+    fn a_growing_set_does_not_starve_another_branch() {
+        assert!(turns_of_second_branch(|step| vec![step + 2]) >= 4);
+    }
+
+    #[test]
+    fn a_set_that_shrinks_and_grows_does_not_starve_another_branch() {
+        let sizes = |step| vec![if step % 3 == 0 { 2 } else { 4 }, 3];
+        assert!(turns_of_second_branch(sizes) >= 7);
     }
 
     #[test]
