@@ -414,6 +414,8 @@ impl Compilation {
             );
             crate::front::check::warn_unassigned_variables(&model, &normal, out);
             crate::front::check::warn_old_values(&model, &normal, out);
+            crate::middle::environment::warn_links_as_queues(&self.sources, &model, &normal, out);
+            self.with_fair_branches(out);
             crate::middle::environment::warn_answers_in_one_step(
                 &self.sources,
                 &model,

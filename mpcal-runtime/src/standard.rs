@@ -10,6 +10,7 @@
 //! | [`LossyLink`], [`ReorderingLink`] | [`LossyMailboxes`] |
 //! | [`Broadcast`], [`LossyBroadcast`] | [`Each`], around the link's resource |
 //! | [`MessageSet`] | the one that a generated node opens |
+//! | [`Batch`], [`LossyBatch`] | [`BatchSender`], from the link's resource |
 //! | [`Timer`], [`Timeout`] | [`Countdown`] |
 //! | [`FailureDetector`] | [`resource::FailureDetector`] |
 //! | [`Lease`], [`LeaseGrant`] | [`HolderTimer`], [`GrantorTimer`] |
@@ -25,6 +26,7 @@
 //! macro allows each of its finite behaviours *for a large enough budget*. Model checking covers only the runs that
 //! stay within the checked budget.
 
+mod batch;
 mod call;
 mod checked;
 mod client;
@@ -36,6 +38,7 @@ mod own;
 mod timer;
 mod timer_table;
 
+pub use self::batch::BatchSender;
 pub(crate) use self::call::CallTable;
 pub use self::call::{CallConfig, Caller, Service};
 pub(crate) use self::checked::{AcceptedSet, RequestFilter};
@@ -86,6 +89,10 @@ markers! {
     LossyBroadcast, "`LossyBroadcast` needs `Each` around a lossy link; on a reliable link, map via `Broadcast`";
     /// A set of messages, all of which reach every process that reads it, while the processes run.
     MessageSet, "`MessageSet` needs the resource that `deployment()` opens";
+    /// A write of several messages to one receiver of a [`ReliableLink`] or a [`DurableLink`].
+    Batch, "`Batch` needs the `batch()` of a reliable link; on a lossy link, map via `LossyBatch`";
+    /// A write of several messages to one receiver of a [`LossyLink`] or a [`ReorderingLink`].
+    LossyBatch, "`LossyBatch` needs the `batch()` of a lossy link; on a reliable link, map via `Batch`";
     /// A timer that fires again and again, at any moment.
     Timer, "`Timer` needs `standard::Countdown`";
     /// A timer that fires again and again, and eventually no longer too early.
@@ -115,6 +122,8 @@ impl<K: Data, M: Data> LossyLink for LossyMailboxes<K, M> {}
 impl<K: Data, M: Data> ReorderingLink for LossyMailboxes<K, M> {}
 impl<R: ReliableLink> Broadcast for Each<R> {}
 impl<R: LossyLink> LossyBroadcast for Each<R> {}
+impl<L: ReliableLink> Batch for BatchSender<L> {}
+impl<L: LossyLink> LossyBatch for BatchSender<L> {}
 impl Timer for Countdown {}
 impl Timeout for Countdown {}
 impl<K: Data> FailureDetector for resource::FailureDetector<K> {}

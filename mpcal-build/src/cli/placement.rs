@@ -207,10 +207,11 @@ fn place(
     config.scenario.nodes = Some(nodes.into_values().chain(joining).collect());
     config.scenario.continues_without_disk = outline.continues_without_disk();
 
+    // Whether a write waits beside a batch depends on the queue before the step, which a mapping macro cannot see.
     let capacities = survey
         .links
-        .into_iter()
-        .map(|link| (outline.capacity(&link), link));
+        .difference(&survey.batched_links)
+        .map(|link| (outline.capacity(link), link.clone()));
     let changed =
         capacities.filter(|(capacity, _)| *capacity != MailboxConfig::default().inbox_capacity);
     config.scenario.capacities = changed.map(|(capacity, link)| (link, capacity)).collect();

@@ -6,7 +6,7 @@ use mpcal_compiler::Compilation;
 
 use super::crashes::CrashFlag;
 use super::files::{translate_in_place, Rewrite};
-use super::{Exit, MessageFormat};
+use super::{report, Exit, MessageFormat};
 use crate::Config;
 
 /// Translate models to plain PlusCal, in place.
@@ -43,7 +43,19 @@ impl Pluscal {
         let mode = self.rewrite.mode();
         self.rewrite
             .for_each_file(&self.files, config, format, |file| {
-                translate_in_place(file, config, Compilation::rewritten, mode, format)
+                translate_in_place(file, config, Compilation::rewritten, mode, format)?;
+                if let Ok(compilation) = config.compilation(file) {
+                    note_lost_fairness(&compilation, format);
+                }
+                Ok(())
             })
+    }
+}
+
+/// Tells the user if the PlusCal translation assumes less fairness than the model.
+pub(super) fn note_lost_fairness(compilation: &Compilation, format: MessageFormat) {
+    if compilation.has_fair_branches() {
+        let note = "PlusCal cannot express `@fair`, so TLC may find a starved branch; translate with `mpcal-build tla`";
+        report::note(format, note);
     }
 }

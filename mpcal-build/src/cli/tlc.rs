@@ -185,6 +185,7 @@ impl Tlc {
         }
         let compilation = compile(&|c| c.rewritten().is_some())?;
         let new = compilation.rewritten().ok_or(Exit::Failure)?;
+        super::pluscal::note_lost_fairness(&compilation, format);
         put(model, new)?;
         let written = config
             .source(Path::new(&model.path))

@@ -134,6 +134,11 @@ impl Interpreted {
                 &limitation,
             )));
         }
+        if compilation.needs_fair_branches() {
+            let reason = "it has `@fair` and a liveness property";
+            return Err(SetupError::Unsupported(reason.to_owned()));
+        }
+
         let system =
             Self::of(program, compilation, None, true).map_err(SetupError::Configuration)?;
         // Liveness under `SYMMETRY` or `VIEW` can have a wrong verdict, so the user must ask for that.

@@ -7,9 +7,11 @@
 mod queues;
 
 use std::cell::OnceCell;
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use foldhash::HashMap;
+use mpcal_compiler::trees::Standard;
 use mpcal_values::operators::value_at;
 use mpcal_values::steps::{Access, Cause, MessageId};
 use mpcal_values::Value;
@@ -69,6 +71,8 @@ pub(super) struct Messages<'m> {
     sends: Vec<Transfer>,
     /// The identity of each sent message, with the range of its access's entries in `sends`.
     sent_ids: Vec<((u32, u64), Range<u32>)>,
+    /// The step and the index of each access that writes a batch.
+    batches: BTreeSet<(Event, u32)>,
     receives: Vec<Receive>,
     /// For each send, the number of reads that returned it.
     pub(super) read_counts: Vec<u32>,
@@ -89,6 +93,7 @@ impl<'m> Messages<'m> {
             location_ids: HashMap::default(),
             sends: Vec::new(),
             sent_ids: Vec::new(),
+            batches: BTreeSet::new(),
             receives: Vec::new(),
             read_counts: Vec::new(),
             unsent: Vec::new(),
@@ -159,7 +164,9 @@ impl<'m> Messages<'m> {
             }
             return;
         }
+        let is_batch = self.is_batch(step, access);
         let messages: Vec<(Option<Value>, &Value)> = match value {
+            Value::Seq(items) if is_batch => items.iter().map(|item| (None, item)).collect(),
             Value::Seq(items) if is_broadcast => (1..)
                 .map(|to| Some(Value::Int(to)))
                 .zip(items.iter())
@@ -177,10 +184,51 @@ impl<'m> Messages<'m> {
             self.sends.push(send);
         }
         let entries = start..self.sends.len() as u32;
-        self.sent_ids.extend(
-            ids.iter()
-                .map(|id| ((id.stream, id.number), entries.clone())),
-        );
+        if is_batch {
+            self.batches.insert((step, position));
+        }
+
+        // Only their positions tell the equal messages of a batch apart. A message that its sender drops has no id.
+        let has_own_ids = is_batch && ids.len() == entries.len();
+        for (at, id) in (start..).zip(&ids) {
+            let candidates = if has_own_ids {
+                at..at + 1
+            } else {
+                entries.clone()
+            };
+            self.sent_ids.push(((id.stream, id.number), candidates));
+        }
+    }
+
+    fn is_batch(&self, step: Event, access: &Access) -> bool {
+        let process = self.model.process(step.lane());
+        let standard = self
+            .model
+            .program()
+            .standard_macro(process, &access.parameter);
+        standard.is_some_and(Standard::is_batch)
+    }
+
+    /// Returns the indices of the sends of one access of `step`.
+    fn sends_of(&self, step: Event, access: usize) -> Range<usize> {
+        let origin = |send: &Transfer| (send.step, send.access as usize);
+        let start = self
+            .sends
+            .partition_point(|send| origin(send) < (step, access));
+        let sends = self.sends[start..].iter();
+        start
+            ..start
+                + sends
+                    .take_while(|send| origin(send) == (step, access))
+                    .count()
+    }
+
+    /// Returns the positions, counted from 1, of the messages of an access of `step` that `read_counts` says are read.
+    pub(super) fn arrivals(&self, step: Event, access: usize, read_counts: &[u32]) -> Vec<i64> {
+        let counts = (1..).zip(&read_counts[self.sends_of(step, access)]);
+        counts
+            .filter_map(|(position, count)| (*count > 0).then_some(position))
+            .collect()
     }
 
     /// Finds the send of each receive, once all accesses have been added. Returns the resulting order of steps.
@@ -359,17 +407,25 @@ impl<'m> Messages<'m> {
             let location = &self.locations[transfer.location as usize];
             value_in(before, location).zip(value_in(after, location))
         };
-        let start = self
-            .sends
-            .partition_point(|send| (send.step, send.access as usize) < (step, access));
-        let sends = self.sends[start..]
-            .iter()
-            .take_while(|send| (send.step, send.access as usize) == (step, access));
+        let sent = self.sends_of(step, access);
+        let sends = &self.sends[sent.clone()];
         let mut cost = 0_u64;
-        for (send, count) in sends.zip(&read_counts[start..]) {
-            cost += mailboxes(send).map_or(0, |(before, after)| {
-                growth(before, after).abs_diff(i64::from(*count))
-            });
+        if self.batches.contains(&(step, access as u32)) {
+            let sender = self.model.process(step.lane()).id();
+            let length = |inbox: &Value| match sender.map(|id| value_at(inbox, id)) {
+                Some(Ok(Value::Seq(queue))) => queue.len(),
+                _ => 0,
+            };
+            if let Some((before, after)) = sends.first().and_then(mailboxes) {
+                let expected = length(before) + self.arrivals(step, access, read_counts).len();
+                cost += length(after).abs_diff(expected) as u64;
+            }
+        } else {
+            for (send, count) in sends.iter().zip(&read_counts[sent]) {
+                cost += mailboxes(send).map_or(0, |(before, after)| {
+                    growth(before, after).abs_diff(i64::from(*count))
+                });
+            }
         }
         for Receive {
             transfer, source, ..

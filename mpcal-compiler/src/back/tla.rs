@@ -9,6 +9,7 @@
 //! result. The result has a source map, in which each conjunct leads to its statement, or else to its label.
 
 mod crashes;
+mod fair_branches;
 mod fairness;
 mod formula;
 mod steps;
@@ -20,6 +21,7 @@ use std::ops::Range;
 pub(crate) use self::crashes::{wrapper, Crashes};
 #[cfg(feature = "interpret")]
 pub(crate) use self::crashes::{CRASH_ACTION, DISK_LOSS_ACTION};
+use self::fair_branches::FairActions;
 use super::pluscal::body::comments;
 use super::pluscal::expr::{ExprPrinter, Spellings, ATOM};
 use super::pluscal::layout::indent;
@@ -58,6 +60,7 @@ pub(crate) fn translate(
 
     let defined = definitions(source, file);
     let mut cx = Translator::new(source, &lowered, defined);
+    cx.fair_actions = fair_branches::actions(&lowered, &scope);
 
     // A property that reads a constant `pc` in the archetype engine must also be valid with crashes.
     if crashes.is_some() {
@@ -175,6 +178,7 @@ struct Translator<'l> {
     local_actions: RefCell<Vec<LocalAction>>,
     /// `true` while a name in scope may stand for an expression with a primed variable.
     has_primed_names: Cell<bool>,
+    fair_actions: FairActions,
 }
 
 /// The information needed to print the TLA+ actions of one process or procedure, chiefly how to write each variable
@@ -276,6 +280,7 @@ impl<'l> Translator<'l> {
             has_pc,
             local_actions,
             has_primed_names: Cell::new(false),
+            fair_actions: FairActions::default(),
         }
     }
 
@@ -480,26 +485,18 @@ impl<'l> Translator<'l> {
         text: &mut MappedText,
         out: &mut Diagnostics,
     ) {
+        let owner = SectionContext {
+            names: &actor.names,
+            new_names: &actor.new_names,
+            procedure: actor.procedure.map(|n| (n, frame_variables)),
+        };
+        let tests_pc = self.has_pc && !is_single_label_loop(sections);
+
         for section in sections {
-            let procedure = actor.procedure.map(|n| (n, frame_variables));
-            let owner = SectionContext {
-                names: &actor.names,
-                new_names: &actor.new_names,
-                procedure,
-            };
-            let Some(statements) = section::tla_statements(self.lowered, owner, section) else {
+            let Some(formula) = self.section_formula(actor, owner, section, tests_pc) else {
                 out.push(assigned_before_call(section));
                 continue;
             };
-            let mut part = self.action(actor, &section.label, &statements);
-            if self.has_pc && !is_single_label_loop(sections) {
-                part.formulas.insert(
-                    0,
-                    TlaFormula::plain(format!("pc{} = \"{}\"", actor.index, section.label)),
-                );
-            }
-            let changed = std::mem::take(&mut part.changed);
-            part.add_unchanged(self.variable_names.iter().filter(|v| !changed.contains(*v)));
             let head: &str = match (self.has_pc, self.is_uniprocess) {
                 (true, _) => &section.label,
                 (false, false) => name,
@@ -509,12 +506,16 @@ impl<'l> Translator<'l> {
                 .iter()
                 .map(|line| format!("{line}\n"))
                 .collect();
-            let formula = match self.local_actions.take() {
-                actions if actions.is_empty() => TlaFormula::And(part.formulas),
-                actions => TlaFormula::Definitions(actions, part.formulas),
-            };
             let action = definition(&format!("{comments}{head}{}", actor.parameter), &formula);
             text.append(action.within(section.span));
+
+            // These follow their section directly, because its bound names may be those of later actions.
+            for part in self.fair_actions.parts_of(section.label) {
+                if let Some(formula) = self.section_formula(actor, owner, &part.section, tests_pc) {
+                    let action = definition(&format!("{}{}", part.name, actor.parameter), &formula);
+                    text.append(action.within(section.span));
+                }
+            }
         }
         if self.has_pc && (!self.is_uniprocess || actor.procedure.is_some()) {
             let labels = sections
@@ -523,6 +524,31 @@ impl<'l> Translator<'l> {
             let labels = TlaFormula::plain(labels.collect::<Vec<_>>().join(&format!("{FILL}\\/ ")));
             text.append(definition(&format!("{name}{}", actor.parameter), &labels));
         }
+    }
+
+    /// Returns the action of `section`, or `None` if it has the error that [`assigned_before_call`] describes.
+    fn section_formula(
+        &self,
+        actor: &ActionContext,
+        owner: SectionContext<'_>,
+        section: &Section,
+        tests_pc: bool,
+    ) -> Option<TlaFormula> {
+        let statements = section::tla_statements(self.lowered, owner, section)?;
+        let mut part = self.action(actor, &section.label, &statements);
+        if tests_pc {
+            part.formulas.insert(
+                0,
+                TlaFormula::plain(format!("pc{} = \"{}\"", actor.index, section.label)),
+            );
+        }
+
+        let changed = std::mem::take(&mut part.changed);
+        part.add_unchanged(self.variable_names.iter().filter(|v| !changed.contains(*v)));
+        Some(match self.local_actions.take() {
+            actions if actions.is_empty() => TlaFormula::And(part.formulas),
+            actions => TlaFormula::Definitions(actions, part.formulas),
+        })
     }
 
     /// Returns the definition of the next-state relation `Next`, preceded by `Terminating` if that is needed.

@@ -1,5 +1,6 @@
 //! The queries of [`Compilation`] for the model with its environment steps, which the checker and the translations use.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
@@ -11,9 +12,12 @@ use crate::ir::normal::Normal;
 use crate::ir::overrides::Reach;
 use crate::ir::resolved::Model;
 #[cfg(feature = "interpret")]
+use crate::ir::resolved::PropertySet;
+#[cfg(feature = "interpret")]
 use crate::ir::trees::CheckableModel;
 use crate::ir::trees::Trees;
-use crate::middle::environment::BoundRemover;
+use crate::middle::annotations::fair;
+use crate::middle::environment::{mark_fair_branches, BoundRemover};
 
 /// The cached results of this module's queries, which report no diagnostics of their own.
 #[derive(Debug, Default)]
@@ -42,6 +46,51 @@ impl Compilation {
             Some(trees)
         };
         self.memoize(&self.environment.normal, find).ok()
+    }
+
+    /// Returns the normal form with the markers of its fair branches, or `None` if it has no such branch. Warns of
+    /// each `@fair` that has no effect.
+    pub(super) fn with_fair_branches(&self, out: &mut Diagnostics) -> Option<Trees> {
+        let model = &self.resolved().ok()?.model;
+        let choices = fair::find(&self.sources, model, out);
+        mark_fair_branches(model, &choices, &self.scenario, out)
+    }
+
+    /// Returns the input of the TLA+ translation: the [normal form with its environment
+    /// steps](Self::normal_with_environment), and with the markers of its fair branches unless it is for a proof.
+    pub(super) fn trees_for_tla(&self) -> Option<Cow<'_, Trees>> {
+        let unmarked = self.normal_with_environment()?;
+
+        // Normalizing the block has already reported the warnings.
+        let marked = self.with_fair_branches(&mut Diagnostics::default());
+        let Some(mut trees) = marked.filter(|_| self.scenario.unbounded_except.is_none()) else {
+            return Some(Cow::Borrowed(unmarked));
+        };
+
+        if !self.scenario.omits_environment {
+            self.add_environment_steps(&mut trees.model, &mut trees.normal)?;
+        }
+        Some(Cow::Owned(trees))
+    }
+
+    /// Returns `true` if `@fair` applies to a branch. Only the TLA+ translation has that fairness.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_fair_branches(&self) -> bool {
+        let find = || self.with_fair_branches(&mut Diagnostics::default());
+        self.normal().is_some() && super::on_stack(&self.options, find).is_some()
+    }
+
+    /// Returns `true` if the verdict on a configured property may depend on [fair branches](Self::has_fair_branches).
+    #[cfg(feature = "interpret")]
+    #[doc(hidden)]
+    #[must_use]
+    pub fn needs_fair_branches(&self) -> bool {
+        let may_have_liveness = |checkable: &CheckableModel| {
+            let properties = checkable.model.questions.as_ref();
+            properties.is_some_and(PropertySet::may_have_liveness)
+        };
+        self.has_fair_branches() && self.checkable_model().is_some_and(may_have_liveness)
     }
 
     /// Returns `true` if the checker adds steps for the environment, which generated code lacks.

@@ -90,7 +90,15 @@ impl Compilation {
         &self,
         out: &mut Diagnostics,
     ) -> Option<(Cow<'_, Trees>, Option<Crashes<'_>>)> {
-        let mut trees = Cow::Borrowed(self.normal_with_environment()?);
+        self.in_scenario(Cow::Borrowed(self.normal_with_environment()?), out)
+    }
+
+    /// Adapts `trees`, which have their environment steps, to the scenario. Also returns the input of the crash action.
+    pub(super) fn in_scenario<'c>(
+        &'c self,
+        mut trees: Cow<'c, Trees>,
+        out: &mut Diagnostics,
+    ) -> Option<(Cow<'c, Trees>, Option<Crashes<'c>>)> {
         let count = self.crash_count().unwrap_or(0);
         if count == 0 && self.scenario.capacities.is_empty() {
             return Some((trees, None));

@@ -87,7 +87,7 @@ impl Compilation {
             portability::warn_module_name(self.sources.model(), &file.module, out);
             self.check_renamings();
 
-            let (trees, crashes) = self.translated_trees(out)?;
+            let (trees, crashes) = self.in_scenario(self.trees_for_tla()?, out)?;
             if crashes.is_some() {
                 self.check_view(out);
             }

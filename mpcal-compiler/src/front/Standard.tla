@@ -253,6 +253,69 @@ InTransit(inbox) ==
     }
   }
 
+  \* A write of several messages to one receiver of a `ReliableLink` or a `DurableLink`.
+  \*
+  \* Initial value: the link's variable, mapped as `net[_]`.
+  \* Read: not allowed. Receivers read the link.
+  \* Write: takes a sequence of messages, and sends them in order. An empty sequence sends nothing.
+  \* Guarantee: that of the link, for each message. The messages keep their order with the sender's other messages.
+  \* @contract
+  \*   indices: 1;
+  \*   initial: $variable = <<>>;
+  \*   delivery: reliable;
+  \*   placement: fixed;
+  \*   exit: drain;
+  mapping macro Batch {
+    read {
+      assert FALSE;
+    }
+    write {
+      yield IF Len($value) = 0 THEN $variable
+            ELSE [other \in (DOMAIN $variable) \cup {self} |->
+                    IF other # self THEN $variable[other]
+                    ELSE IF self \in DOMAIN $variable THEN $variable[other] \o $value ELSE $value];
+    }
+  }
+
+  \* A write of several messages to one receiver of a `LossyLink` or a `ReorderingLink`.
+  \*
+  \* Initial value: the link's variable, mapped as `net[_]`.
+  \* Read: not allowed. Receivers read the link.
+  \* Write: takes a sequence of messages, and sends them in order. It may instead lose any number of these messages, and
+  \* take 1 from `budget`. It never blocks.
+  \* Guarantee: that of `LossyLink`, for each message.
+  \* @contract
+  \*   indices: 1;
+  \*   initial: $variable = <<>>;
+  \*   delivery: lossy;
+  \*   crash: loses;
+  mapping macro LossyBatch(ref budget) {
+    read {
+      assert FALSE;
+    }
+    write {
+      either {
+        yield IF Len($value) = 0 THEN $variable
+              ELSE [other \in (DOMAIN $variable) \cup {self} |->
+                      IF other # self THEN $variable[other]
+                      ELSE IF self \in DOMAIN $variable THEN $variable[other] \o $value ELSE $value];
+      } or {
+        await budget > 0;
+        fault();
+        budget := budget - 1;
+        with (kept \in SUBSET (1..Len($value));
+              places = SelectSeq([place \in 1..Len($value) |-> place], LAMBDA place : place \in kept);
+              arrived = [place \in 1..Len(places) |-> $value[places[place]]]) {
+          await Len(places) < Len($value);
+          yield IF kept = {} THEN $variable
+                ELSE [other \in (DOMAIN $variable) \cup {self} |->
+                        IF other # self THEN $variable[other]
+                        ELSE (IF self \in DOMAIN $variable THEN $variable[other] ELSE <<>>) \o arrived];
+        };
+      };
+    }
+  }
+
   \* A set of messages, to which processes add with `msgs := msgs \cup {m}`, and which they search with guards.
   \*
   \* Initial value: `{}` or another constant set, mapped without an index. It is the set of all messages that were sent.

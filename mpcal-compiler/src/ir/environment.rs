@@ -8,7 +8,9 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use crate::base::source::Span;
 use crate::ir::contract::WriteEffect;
 use crate::ir::normal::{Block, MappingBody, Normal, Step};
-use crate::ir::resolved::{BoundId, Expr, ExprId, ExprKind, MappingMacroId, Model, VariableId};
+use crate::ir::resolved::{
+    ArchetypeId, BoundId, Expr, ExprId, ExprKind, MappingMacroId, Model, VariableId,
+};
 
 /// A statement that marks a choice of the environment. In the trees it has the form `await TRUE`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,6 +19,20 @@ pub(crate) enum Marker {
     Hold,
     /// `fault()`: this path is a fault, which need never occur.
     Fault,
+    /// The paths through this point, to which a [`FairBranch`] refers by the number. Only the TLA+ translation has any.
+    Path(usize),
+}
+
+/// A branch of an `either` with the annotation `@fair`.
+#[derive(Clone, Debug)]
+pub(crate) struct FairBranch {
+    pub(crate) archetype: ArchetypeId,
+    /// The index of the branch's critical section in the archetype.
+    pub(crate) section: usize,
+    /// The marker at the start of the branch.
+    pub(crate) start: Marker,
+    /// The markers of the other paths that can take away what the branch waits for, such as a message or a fired timer.
+    pub(crate) rivals: Vec<Marker>,
 }
 
 /// The job of a [`Substitute`].
@@ -59,6 +75,7 @@ pub(crate) struct Environment {
     pub(crate) hold_reads: HashSet<BoundId>,
     /// The reads for which an added step fails if their section has written at the same index.
     pub(crate) guarded_reads: HashSet<Span>,
+    pub(crate) fair_branches: Vec<FairBranch>,
 }
 
 impl Environment {
@@ -68,6 +85,13 @@ impl Environment {
             return None;
         };
         self.markers.get(&condition.id).copied()
+    }
+
+    /// Keeps a [path marker](Marker::Path) recognizable after its expression has got the id `copy`.
+    pub(crate) fn inherit(&mut self, copy: ExprId, original: ExprId) {
+        if let Some(&marker @ Marker::Path(_)) = self.markers.get(&original) {
+            self.markers.insert(copy, marker);
+        }
     }
 
     /// Returns `true` if `steps` contain `marker` at any depth.

@@ -614,6 +614,7 @@ impl Model {
             self.qualifiers.insert(id, through);
         }
         self.regions.inherit(id, e.id);
+        self.environment.inherit(id, e.id);
         e.id = id;
     }
 

@@ -38,6 +38,8 @@ pub(crate) enum Kind {
     Link(Delivery),
     /// A write to many mailboxes of a link. The delivery applies if no process maps the variable as a link.
     Broadcast(Delivery),
+    /// A write of many messages to one mailbox of a link. The delivery applies like that of a broadcast.
+    Batch(Delivery),
     /// A timer, which all parameters of a process over one variable share.
     Timer,
     FailureDetector,
@@ -74,6 +76,8 @@ pub(crate) enum Contents {
     Mailboxes,
     /// A set of messages.
     Messages,
+    /// A mailbox to which a write appends a sequence of messages.
+    BatchedMailbox,
 }
 
 /// The cases in which a resource needs the domain of its variable's initial value.
@@ -129,6 +133,13 @@ const fn link(delivery: Delivery) -> Row {
         contents: Contents::Mailbox,
         domain: DomainUse::ComputedKeys,
         ..row(Kind::Link(delivery), "link")
+    }
+}
+
+const fn batch(delivery: Delivery) -> Row {
+    Row {
+        contents: Contents::BatchedMailbox,
+        ..row(Kind::Batch(delivery), "batch")
     }
 }
 
@@ -232,6 +243,10 @@ table! {
         is_view: true,
         ..row(Kind::MessageSet, "message_set")
     },
+    /// A write of many messages to one mailbox of a link.
+    Batch: batch(Delivery::Reliable),
+    /// A write of many messages to one mailbox of a link that may lose messages.
+    LossyBatch: batch(Delivery::Relaxed),
 }
 
 impl Standard {
@@ -275,10 +290,19 @@ impl Standard {
     #[doc(hidden)]
     #[must_use]
     pub fn ignores_capacity(self) -> bool {
-        let (Kind::Link(delivery) | Kind::Broadcast(delivery)) = self.kind() else {
+        let (Kind::Link(delivery) | Kind::Broadcast(delivery) | Kind::Batch(delivery)) =
+            self.kind()
+        else {
             return false;
         };
         delivery != Delivery::Relaxed && !self.has_capacity()
+    }
+
+    /// Returns `true` if a write sends each item of a sequence as a message.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_batch(self) -> bool {
+        matches!(self.kind(), Kind::Batch(_))
     }
 
     /// Returns `true` if the macro chooses the moments at which its process crashes.

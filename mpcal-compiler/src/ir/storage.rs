@@ -259,10 +259,11 @@ impl<'m> ParameterStorage<'m> {
             1
         };
 
+        let is_sent = matches!(self.backing.kind(), Some(Kind::Link(_) | Kind::Batch(_)));
         let local = self
             .accesses
             .iter()
-            .filter(|access| !access.is_write || self.delivery().is_none());
+            .filter(|access| !access.is_write || !is_sent);
         local
             .map(|access| access.indices.get(..length))
             .map(|key| key.filter(|key| key.iter().all(|index| uses::is_fixed(index, fixed))))

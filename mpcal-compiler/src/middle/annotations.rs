@@ -3,6 +3,7 @@
 //! `\* @type: Int -> Seq($message);` above a declaration fixes its type, and `\* @typeAlias: message = …;` anywhere in
 //! a file defines an alias. In: the source files. Out: the well-formed annotations, and errors for the rest.
 
+pub(crate) mod fair;
 pub(crate) mod ignored;
 pub(crate) mod opaque;
 pub(crate) mod open;

@@ -21,8 +21,10 @@
 mod builder;
 mod departures;
 mod equal_indices;
+mod fair_branches;
 mod faults;
 mod held;
+mod link_as_queue;
 mod one_step;
 mod rejection;
 mod resources;
@@ -32,6 +34,8 @@ mod split;
 mod unacknowledged;
 mod unbounded;
 
+pub(crate) use fair_branches::{mark_fair_branches, paths_through};
+pub(crate) use link_as_queue::warn_links_as_queues;
 pub(crate) use one_step::warn_answers_in_one_step;
 pub(crate) use scenario::apply_scenario;
 pub(crate) use unbounded::BoundRemover;

@@ -6,6 +6,7 @@
 
 use std::io;
 
+use super::BatchSender;
 use crate::base::error::StepResult;
 use crate::resource::{Delivery, Each, Mailboxes};
 use crate::txn::mapping::{Durability, MappingMacro};
@@ -42,6 +43,12 @@ macro_rules! wrapper {
             #[must_use]
             pub fn broadcast(&self) -> Each<Self> {
                 Each(self.clone())
+            }
+
+            /// Returns a resource that writes several messages to one of these mailboxes at once.
+            #[must_use]
+            pub fn batch(&self) -> BatchSender<Self> {
+                BatchSender::new(self.0.clone())
             }
         }
 

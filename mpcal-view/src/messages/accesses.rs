@@ -44,6 +44,13 @@ impl Ledger {
                 (lane, index),
             );
             self.candidates[whole].is_posted = !access.indices.is_empty() && is_record(value);
+            // The value may be a batch of messages for the receiver at the index.
+            if let (Value::Seq(items), false) = (value, access.indices.is_empty()) {
+                for item in items.iter() {
+                    let channel = self.channel(&access.parameter, true);
+                    self.send(channel, access.indices.clone(), item.clone(), (lane, index));
+                }
+            }
             // The value may be a function from receivers to messages.
             let parts = if access.indices.is_empty() {
                 entries(value)

@@ -285,7 +285,9 @@ impl<'m> Finder<'m> {
             return;
         }
 
-        let message = if self.scope.has_cluster {
+        let message = if self.scope.has_cluster && !self.uses(Standard::is_batch).is_empty() {
+            "no queue fills a link that has batches or the default capacity"
+        } else if self.scope.has_cluster {
             "no queue fills a link that has the default capacity"
         } else {
             "no queue reaches the capacity of its link (see `--cluster`)"

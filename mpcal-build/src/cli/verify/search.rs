@@ -201,6 +201,12 @@ impl<'r> Run<'r> {
         let mut searched = self.search_system(subject, system, options)?;
 
         let found = &searched.findings.report;
+        if matches!(found.verdict, Verdict::Unmet(..)) && model.has_fair_branches() {
+            let note = "a property needs `@fair`, which a search of generated code lacks; checking the model";
+            report::note(self.format, note);
+            return self.search_model(true);
+        }
+
         let has_passed =
             matches!(found.verdict, Verdict::Holds) && (!found.incomplete || found.is_by_walks);
         let checks_progress =

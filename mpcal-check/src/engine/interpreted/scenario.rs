@@ -1,5 +1,5 @@
-//! The search of an [`Interpreted`] model whose nodes crash, whose links have capacities, or whose tail calls leave
-//! parameters behind.
+//! The search of an [`Interpreted`] model whose nodes crash, whose links have capacities, whose liveness depends on
+//! `@fair`, or whose tail calls leave parameters behind.
 //!
 //! Searches explore such a model's TLA+ translation, as `verify` does. Simulations and trace validation keep using the
 //! archetypes.
@@ -35,6 +35,10 @@ impl Interpreted {
             has_crashes.then(|| Err(crash_error(reason)))
         } else if compilation.needs_translation() {
             Some(translate().map_err(|reason| crash_error(&reason)))
+        } else if compilation.needs_fair_branches() {
+            let explain =
+                |reason| format!("only the translation has the fairness of `@fair`: {reason}");
+            Some(translate().map_err(explain))
         } else if compilation.leaves_parameters() {
             // The archetypes can stand in for an invalid translation only if no property can see their leftovers.
             let is_observed = self.shared.program.observes_procedures();

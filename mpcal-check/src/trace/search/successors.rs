@@ -270,6 +270,10 @@ impl<'m> TraceSearch<'m> {
                 .messages
                 .cost(event, access, &self.read_counts, [before, after])
         };
+        let arrivals = |access| {
+            let messages = &self.problem.causality.messages;
+            messages.arrivals(event, access, &self.read_counts)
+        };
         let macro_accesses = match &self.problem.outages {
             Some(outages) => {
                 outages
@@ -284,7 +288,7 @@ impl<'m> TraceSearch<'m> {
             &macro_accesses,
             &self.problem.open,
             (&cost, is_greedy),
-            &self.ended_calls(n, &state, &accesses),
+            (&self.ended_calls(n, &state, &accesses), &arrivals),
         );
         if !is_greedy && !is_all {
             self.has_skipped.set(true);

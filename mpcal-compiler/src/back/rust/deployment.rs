@@ -610,7 +610,7 @@ impl Emitter<'_> {
         let method = ident(standard.row().resource);
         match (standard.kind(), instance.client()) {
             (Kind::Link(_), _) => self.link(&method, instance, slot, all),
-            (Kind::Broadcast(_), _) => {
+            (Kind::Broadcast(_) | Kind::Batch(_), _) => {
                 let (types, delivery) = self.link_of(slot, all);
                 quote!(#method::<#types>(#delivery))
             }
@@ -698,7 +698,8 @@ impl Emitter<'_> {
             let message = self.rust_type(&link.types.read);
             return (quote!(#index, #message), delivery);
         }
-        let delivery = if let Some(Kind::Broadcast(delivery)) = slot.kind() {
+        let delivery = if let Some(Kind::Broadcast(delivery) | Kind::Batch(delivery)) = slot.kind()
+        {
             delivery
         } else {
             Delivery::Relaxed

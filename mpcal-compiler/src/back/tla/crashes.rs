@@ -348,7 +348,7 @@ impl Entries {
 }
 
 /// Returns `wanted`, with a number if the module or the algorithm declares that name.
-fn free_name(lowered: &LoweredAlgorithm, scope: &FileScope, wanted: &str) -> String {
+pub(super) fn free_name(lowered: &LoweredAlgorithm, scope: &FileScope, wanted: &str) -> String {
     fresh_name(wanted, |name| {
         let is_bound = lowered.model.bounds.iter().any(|bound| bound.name == name)
             || lowered

@@ -1,4 +1,4 @@
-//! Generation of the temporal formula `Spec`, with the fairness conditions of processes and labels.
+//! Generation of the temporal formula `Spec`, with the fairness conditions of processes, labels and branches.
 
 use std::collections::BTreeSet;
 
@@ -53,7 +53,8 @@ impl Translator<'_> {
                     &actor,
                 )
             });
-            let fair: Vec<_> = of_process.into_iter().chain(called).collect();
+            let mut fair: Vec<_> = of_process.into_iter().chain(called).collect();
+            fair.extend(self.branch_conditions(process, &actor, &id));
             match &process.selves {
                 _ if fair.is_empty() => {}
                 Initial::Element(set) => {
@@ -121,7 +122,10 @@ impl Translator<'_> {
 }
 
 /// Returns the indices of the procedures that `sections` call, directly or transitively.
-fn reachable_procedures(lowered: &LoweredAlgorithm, sections: &[Section]) -> BTreeSet<usize> {
+pub(super) fn reachable_procedures(
+    lowered: &LoweredAlgorithm,
+    sections: &[Section],
+) -> BTreeSet<usize> {
     let mut found = BTreeSet::new();
     let mut todo = vec![sections];
     while let Some(sections) = todo.pop() {

@@ -11,6 +11,7 @@ use crate::execution::interpreter::context::EvalContext;
 use crate::execution::interpreter::fault::Eval;
 use crate::execution::interpreter::program::Program;
 use crate::ir::production::is_known_at_start;
+use crate::ir::standard::Kind;
 use crate::ir::storage::claims::{Claim, Part};
 use crate::ir::storage::ProcessStorage;
 use crate::ir::trees::Trees;
@@ -26,6 +27,9 @@ pub struct Survey {
     pub claims: Vec<SurveyedClaim>,
     /// The variables of the standard links.
     pub links: BTreeSet<String>,
+    /// The links among them that a batch can fill beyond their capacity.
+    #[doc(hidden)]
+    pub batched_links: BTreeSet<String>,
     /// The names under which a resource may have settings.
     pub resources: BTreeSet<String>,
 }
@@ -151,6 +155,9 @@ impl Survey {
                 survey
                     .links
                     .extend(parameter.delivery().and(parameter.global).map(name_of));
+                if matches!(parameter.backing.kind(), Some(Kind::Batch(_))) {
+                    survey.batched_links.extend(parameter.global.map(name_of));
+                }
             }
         }
         Ok(survey)

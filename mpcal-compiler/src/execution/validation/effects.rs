@@ -18,10 +18,14 @@ use crate::execution::interpreter::program::{Process, Program, VariableLocation}
 use crate::execution::interpreter::section::PathStop;
 use crate::ir::normal::Step;
 use crate::ir::resolved::MappingMacroId;
+use crate::ir::standard::{Delivery, Kind};
 
 /// The number of candidate outcomes that [`Program::effects`] tracks while it replays a logged step. Each
 /// nondeterministic mapping macro can multiply their number, so the list is cut to this length after each access.
 pub(crate) const MAX_ALTERNATIVES: usize = 256;
+
+/// The length of the longest lossy batch whose subsequences are few enough to try them all.
+const MAX_SEARCHED_BATCH: usize = MAX_ALTERNATIVES.ilog2() as usize;
 
 /// One possible outcome of a logged step for the global variables that it accessed through mapping macros. A step can
 /// have several outcomes, because mapping macros can be nondeterministic. [`Program::effects`] computes them.
@@ -66,7 +70,12 @@ pub(crate) struct Selection<'s> {
     pub(crate) priority: &'s dyn Fn(&Effects) -> i32,
     /// The positions of the accesses that read a call which a crash has ended.
     pub(crate) ended_calls: &'s [usize],
+    pub(crate) arrivals: Arrivals<'s>,
 }
+
+/// A function from the index of an access that writes a batch to the positions, counted from 1, of its messages that a
+/// logged step reads.
+pub(crate) type Arrivals<'a> = &'a dyn Fn(usize) -> Vec<i64>;
 
 impl Program {
     /// Replays the reads and writes that `process` logged for one step, and returns the possible outcomes for the
@@ -91,6 +100,7 @@ impl Program {
             cost: &|_, _, _| 0,
             priority,
             ended_calls: &[],
+            arrivals: &|_| Vec::new(),
         };
         self.replay_macros(globals, process, accesses, open, &selection, None)
     }
@@ -107,11 +117,12 @@ impl Program {
         open: &[bool],
         selection: (EffectCost<'_>, bool),
     ) -> (Vec<Effects>, bool) {
-        self.effects_after_crash(globals, process, accesses, open, selection, &[])
+        let unknown = |_| Vec::new();
+        self.effects_after_crash(globals, process, accesses, open, selection, (&[], &unknown))
     }
 
     /// Returns the [cheapest outcomes](Self::cheapest_effects) of a step whose accesses at the positions `ended_calls`
-    /// read calls that a crash has ended.
+    /// read calls that a crash has ended. `arrivals` tells which messages of a lossy batch were not lost.
     #[doc(hidden)]
     #[must_use]
     pub fn effects_after_crash(
@@ -121,13 +132,14 @@ impl Program {
         accesses: &[Access],
         open: &[bool],
         (cost, is_greedy): (EffectCost<'_>, bool),
-        ended_calls: &[usize],
+        (ended_calls, arrivals): (&[usize], Arrivals<'_>),
     ) -> (Vec<Effects>, bool) {
         let selection = Selection {
             width: if is_greedy { 1 } else { MAX_ALTERNATIVES },
             cost,
             priority: &|_| 0,
             ended_calls,
+            arrivals,
         };
         self.replay_macros(globals, process, accesses, open, &selection, None)
     }
@@ -177,6 +189,19 @@ impl Program {
             let is_pure = used
                 .mapping
                 .is_some_and(|id| !used.access.is_write && self.is_pure_read(id));
+
+            // A batch can be lost in exponentially many ways, of which the likeliest loses what no step reads.
+            let kind = used.mapping.and_then(|id| self.model.kind_of(id));
+            let is_guessed = kind == Some(Kind::Batch(Delivery::Relaxed))
+                && matches!(&used.access.value, Some(Value::Seq(batch))
+                    if selection.width == 1 || batch.len() > MAX_SEARCHED_BATCH);
+            let guess = is_guessed.then(|| {
+                let positions = (selection.arrivals)(used.position);
+                Value::Set(positions.into_iter().map(Value::Int).collect())
+            });
+            run.replay_mut().hints = Vec::from_iter(guess);
+            is_complete &= !is_guessed;
+
             let mut next: Vec<Outcome> = Vec::new();
             for before in &outcomes {
                 run.plan.clear();

@@ -141,7 +141,7 @@ impl Program {
         is_named
     }
 
-    /// Returns `true` if only standard links and broadcasts access the global variable `at`. A read then returns a
+    /// Returns `true` if only standard links, broadcasts and batches access the global variable `at`. A read then returns a
     /// message that was written to the same mailbox, or that was there from the start.
     #[must_use]
     pub fn is_network(&self, at: u16) -> bool {
@@ -156,7 +156,7 @@ impl Program {
             Argument::Ref(passed, count, _) if *passed == variable => {
                 let kind = mapping.and_then(|id| self.model.kind_of(id));
                 let is_broadcast = matches!(kind, Some(Kind::Broadcast(_)));
-                let is_link = matches!(kind, Some(Kind::Link(_)));
+                let is_link = matches!(kind, Some(Kind::Link(_) | Kind::Batch(_)));
                 Some((is_link || is_broadcast).then(|| count + usize::from(is_broadcast)))
             }
             Argument::Ref(..) | Argument::Value(_) => None,

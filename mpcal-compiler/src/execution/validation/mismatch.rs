@@ -145,6 +145,7 @@ impl Program {
             cost: &|_, _, _| 0,
             priority: &|_| 0,
             ended_calls: &[],
+            arrivals: &|_| Vec::new(),
         };
         let mut in_macro = MacroMismatch::default();
         let (all, _) = self.replay_macros(

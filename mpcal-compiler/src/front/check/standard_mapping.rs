@@ -84,7 +84,7 @@ fn check_links(model: &Model, out: &mut Diagnostics) {
                 Diagnostic::error("standard-mapping", m.span, message)
                     .because("only one of these macros loses messages, but they share their mailboxes in production")
                     .and(other.span, "the other macro is applied here")
-                    .help("pair `LossyBroadcast` with a lossy link, and `Broadcast` with any other link"),
+                    .help("pair `LossyBroadcast` and `LossyBatch` with a lossy link, and `Broadcast` and `Batch` with any other"),
             );
         }
         let crash = model.contract(m).crash;

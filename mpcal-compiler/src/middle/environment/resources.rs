@@ -48,6 +48,8 @@ pub(super) struct Resources {
     blocking: HashSet<(MappingMacroId, bool)>,
     /// The variables that each mapping macro reads besides `$variable`.
     inputs: Vec<Vec<VariableId>>,
+    /// For each mapping macro, `true` if its `read` block assigns `$variable`.
+    consumes: Vec<bool>,
 }
 
 impl Resources {
@@ -113,6 +115,7 @@ impl Resources {
             arguments,
             blocking,
             inputs: normal.mapping_macros.iter().map(inputs_of).collect(),
+            consumes: normal.mapping_macros.iter().map(consumes).collect(),
         }
     }
 
@@ -162,12 +165,22 @@ impl Resources {
             .flat_map(|resource| self.inputs[resource.mapping.index()].iter().copied())
     }
 
+    /// Returns `true` if a read of `resource` may change it, as taking a message does.
+    pub(super) fn changes_on_read(&self, resource: Resource) -> bool {
+        self.consumes[resource.mapping.index()]
+    }
+
     /// Returns the resources at which a read or a write of `parameter` may block.
     pub(super) fn blocking(&self, parameter: VariableId, is_write: bool) -> Vec<Resource> {
         let mut mapped = self.mapped(parameter);
         mapped.retain(|resource| self.blocking.contains(&(resource.mapping, is_write)));
         mapped
     }
+}
+
+fn consumes(body: &MappingBody) -> bool {
+    let is_assignment = |step: &Step| matches!(step, Step::AssignMapped { .. });
+    body.read.iter().any(|step| step.any(&is_assignment))
 }
 
 fn inputs_of(body: &MappingBody) -> Vec<VariableId> {

@@ -54,7 +54,7 @@ impl Generator<'_> {
             Contents::Plain => value,
             Contents::Messages => self.solver.term(Term::Set(value)),
             Contents::PerProcess => self.solver.term(Term::Function(process, value)),
-            Contents::Mailbox | Contents::Mailboxes => {
+            Contents::Mailbox | Contents::Mailboxes | Contents::BatchedMailbox => {
                 let queue = self.solver.term(Term::Seq(value));
                 self.solver.term(Term::Function(process, queue))
             }
@@ -70,6 +70,9 @@ impl Generator<'_> {
             let messages = self.solver.term(Term::Function(receiver, value));
             self.solver.require_same(messages, parameter.write);
             stored = self.solver.term(Term::Function(receiver, stored));
+        } else if contents == Contents::BatchedMailbox {
+            let messages = self.solver.term(Term::Seq(value));
+            self.solver.require_same(messages, parameter.write);
         }
         // The index has the type of the variable's keys, even if those mix integers and model values.
         for index in parameter.indices.iter().rev() {

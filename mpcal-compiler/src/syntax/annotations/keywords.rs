@@ -24,7 +24,7 @@ pub(crate) enum Claim {
     All,
     /// Those that their pass lists, because the effect depends on the file or on the declaration.
     ByPass,
-    /// The keyword belongs to the prover, and the compiler never reports it.
+    /// The keyword belongs to the prover or has a warning of its own, and is never reported.
     Unchecked,
 }
 
@@ -42,6 +42,7 @@ keywords! {
     DEFAULT:    "@default:",   rest_of_line,       All,       ": retries = 0;",      "in the model";
     DURABLE:    "@durable",    durable,            ByPass,    "",                    "directly above a variable or an archetype";
     EDITION:    "@edition:",   edition,            ByPass,    ": 2;",                "in the model's file";
+    FAIR:       "@fair",       alone_on_line,      Unchecked, "",                    "directly above an `either`";
     GHOST:      "@ghost",      proof_names,        Unchecked, ": history;",          "in the configuration";
     RESOURCE:   "@resource:",  first_on_line,      ByPass,    ": some_crate::Type;", "directly above a mapping macro";
     OPEN:       "@open",       alone_on_line,      ByPass,    "",                    "directly above a constant";

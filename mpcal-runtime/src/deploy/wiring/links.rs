@@ -1,4 +1,4 @@
-//! The default resources of the standard links and broadcasts.
+//! The default resources of the standard links, broadcasts and batches.
 
 use super::adapters::adapt;
 use super::{Erased, Mode, NodeWiring, Parameter, Start, Usage};
@@ -7,6 +7,7 @@ use crate::deploy::error::Result;
 use crate::deploy::links::LinkPlan;
 use crate::deploy::plan::{Claim, Plan};
 use crate::resource::{Delivery, Each, Mailboxes};
+use crate::standard::BatchSender;
 use crate::txn::mapping::{Durability, MappingMacro};
 use crate::txn::section::Section;
 use crate::value::{Data, Eval, Str, Value};
@@ -95,7 +96,7 @@ impl Usage {
         keys.dedup();
     }
 
-    fn survey_broadcast(&self, plan: &mut Plan) {
+    fn survey_sender(&self, plan: &mut Plan) {
         plan.links.entry(self.target.channel()).or_default();
         self.join_link(plan, Vec::new());
     }
@@ -231,8 +232,17 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     /// Binds a write to several receivers of a link.
     pub fn broadcast<K: Data, M: Data>(mut self, delivery: Delivery) -> Result<Erased<I, R, W>> {
         self.usage.target.is_joint = true;
-        self.bind(Usage::survey_broadcast, |usage, start| {
+        self.bind(Usage::survey_sender, |usage, start| {
             Ok(adapt(Each(usage.open_link::<K, M>(start, delivery, None)?)))
+        })
+    }
+
+    /// Binds a write of several messages to one receiver of a link.
+    pub fn batch<K: Data, M: Data>(mut self, delivery: Delivery) -> Result<Erased<I, R, W>> {
+        self.usage.target.is_joint = true;
+        self.bind(Usage::survey_sender, |usage, start| {
+            let link = usage.open_link::<K, M>(start, delivery, None)?;
+            Ok(adapt(BatchSender::<LinkEnd<K, M>>::new(link.mailboxes)))
         })
     }
 }

@@ -118,6 +118,8 @@ pub(in crate::resource) struct QueueStaging {
     pub(in crate::resource) sender: u64,
     /// `true` if only the messages of `sender` count towards the capacity.
     is_per_sender: bool,
+    /// The number of messages in `delivered` that belong to a batch.
+    batched_count: usize,
     /// The sequence number of the first message in `delivered`.
     first_number: u64,
     /// The sender and the sequence number of the queued message that the section received last.
@@ -461,7 +463,7 @@ impl Cell for AnyQueue {
         let state = self.state.lock();
         // Other senders may have used up the space for this section's messages.
         let fits = || match staged.is_per_sender {
-            true => state.own_count(staged) <= self.capacity,
+            true => state.own_count(staged).saturating_sub(staged.batched_count) <= self.capacity,
             false => state.messages.len() + staged.delivered.len() <= self.capacity + staged.taken,
         };
         // Messages that arrived behind the consumed ones do not conflict with this section.

@@ -505,6 +505,24 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
             .write_own(section, self.write_to(index, &mut Some(message)), bound)
     }
 
+    /// Sends `messages` like [`write_own`](Self::write_own). Only a queue that was full before the section blocks them.
+    pub(crate) fn write_batch(
+        &self,
+        section: &mut Section,
+        index: &K,
+        messages: impl Iterator<Item = M>,
+    ) -> StepResult<()> {
+        for message in messages {
+            let mut slot = Some(message);
+            let write = Write {
+                is_batched: true,
+                ..self.write_to(index, &mut slot)
+            };
+            self.erased().write_own(section, write, usize::MAX)?;
+        }
+        Ok(())
+    }
+
     /// Describes the write of the message in `slot` to the mailbox `index`.
     fn write_to<'a>(&'a self, index: &'a K, slot: &'a mut Option<M>) -> Write<'a> {
         let inbox = self.find_inbox(index);
@@ -517,6 +535,7 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
             inbox,
             message: slot,
             is_bulk,
+            is_batched: false,
         }
     }
 }

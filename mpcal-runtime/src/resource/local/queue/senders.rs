@@ -94,21 +94,31 @@ impl AnyQueue {
 
     /// Stages the message in `slot`, or blocks the section if its sender has reached `bound` or the capacity. A durable
     /// queue needs the `encoded` message too.
+    ///
+    /// The messages of a batch do not count towards the capacity until they are committed, or a large batch could
+    /// never be sent.
     pub(in crate::resource) fn deliver_own(
         &self,
         staged: &mut QueueStaging,
         slot: &mut dyn Any,
         encoded: Option<Vec<u8>>,
         bound: usize,
+        is_batched: bool,
     ) -> StepResult<()> {
-        let limit = bound.min(self.capacity);
-        if self.state.lock().own_count(staged) >= limit {
+        let total = self.state.lock().own_count(staged);
+        let exempt = if is_batched {
+            staged.delivered.len()
+        } else {
+            staged.batched_count
+        };
+        if total >= bound || total.saturating_sub(exempt) >= self.capacity {
             // The queue's free space says nothing about the share of this sender.
             staged.observe_end(Awaits::Change);
             return Err(Abort::Retry);
         }
 
         staged.is_per_sender = true;
+        staged.batched_count += usize::from(is_batched);
         staged.delivered.push(self.new_buffer, slot);
         staged.encoded.extend(encoded.map(Into::into));
         Ok(())

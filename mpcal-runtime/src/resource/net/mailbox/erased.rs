@@ -57,6 +57,8 @@ pub(super) struct Write<'a> {
     pub(super) message: &'a mut dyn Outgoing,
     /// `true` if later messages may overtake this one.
     pub(super) is_bulk: bool,
+    /// `true` for a message of a batch, which does not count towards the capacity until its section has committed.
+    pub(super) is_batched: bool,
 }
 
 impl AnyMailboxes {
@@ -207,7 +209,8 @@ impl AnyMailboxes {
         };
         let staged = section.stage(&outbox);
         let position = Outbox::staged_count(staged);
-        outbox.send(staged, write.message, write.is_bulk, bound)?;
+        let index = write.index;
+        outbox.send(staged, write, bound)?;
         if Outbox::staged_count(staged) == position {
             return self.drop_message(section, DropCause::FullOutbox);
         }
@@ -215,7 +218,7 @@ impl AnyMailboxes {
         if let Some(recorder) = section.recorder() {
             // The number is off if another section sends first. Trace validation then identifies the message by value.
             let number = outbox.next_sequence() + position as u64;
-            let id = message_id(self.sender, write.index, number);
+            let id = message_id(self.sender, index, number);
             recorder.cause(true, |access| Cause::Sent(access, id));
         }
         Ok(())

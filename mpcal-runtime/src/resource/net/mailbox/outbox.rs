@@ -20,6 +20,7 @@ use tokio::time::Instant;
 pub(crate) use self::draining::DrainGoal;
 use self::messages::Messages;
 pub(super) use self::sending::{SendStatus, Target};
+use super::erased::Write;
 use super::meter::LinkMeter;
 use super::notify::MailboxNotify;
 use super::payload::{
@@ -123,6 +124,8 @@ struct SendQueue {
 #[derive(Default)]
 pub(super) struct OutboxStaging {
     messages: Vec<Payload>,
+    /// The number of those messages that belong to a batch.
+    batched_count: usize,
     marks: FlushBarrier,
     committed: bool,
 }
@@ -191,17 +194,22 @@ impl Outbox {
         }
     }
 
-    /// Buffers `message` in `staged`, to be queued for sending when the critical section commits.
+    /// Buffers the message of `write` in `staged`, to be queued for sending when the critical section commits.
     ///
     /// If the outbox is full or has `bound` messages, the section blocks. With relaxed (at-most-once) delivery, the
     /// message is dropped instead.
     pub(super) fn send(
         &self,
         staged: &mut OutboxStaging,
-        message: &mut dyn Outgoing,
-        is_bulk: bool,
+        write: Write<'_>,
         bound: usize,
     ) -> StepResult<()> {
+        let Write {
+            message,
+            is_bulk,
+            is_batched,
+            ..
+        } = write;
         let (length, oversized, is_heavy) = {
             let queue = self.queue.lock();
             (queue.messages.len(), queue.oversized, self.is_heavy(&queue))
@@ -209,9 +217,16 @@ impl Outbox {
         if let Some(size) = oversized.filter(|_| !self.holds_oversized()) {
             return Err(self.too_large(size));
         }
-        let limit = self.capacity.min(bound);
-        if length + staged.messages.len() >= limit || is_heavy {
-            self.full_at.store(limit, Ordering::Relaxed);
+
+        let total = length + staged.messages.len();
+        let counted = if is_batched {
+            length
+        } else {
+            total - staged.batched_count
+        };
+        if total >= bound || counted >= self.capacity || is_heavy {
+            self.full_at
+                .store(self.capacity.min(bound), Ordering::Relaxed);
             return if self.delivery.is_reliable() {
                 Err(Abort::Retry)
             } else {
@@ -227,6 +242,7 @@ impl Outbox {
             self.relaxed_payload(message)
         };
         staged.messages.push(payload);
+        staged.batched_count += usize::from(is_batched);
         Ok(())
     }
 

@@ -105,7 +105,7 @@ impl AnyMailboxes {
         }
         let is_durable = self.delivery == Delivery::Durable;
         let encoded = check_nesting(|| is_durable.then(|| (self.types.encode)(write.message)))?;
-        match inbox.deliver_own(staged, write.message, encoded, bound) {
+        match inbox.deliver_own(staged, write.message, encoded, bound, write.is_batched) {
             Err(Abort::Retry) if !self.delivery.is_reliable() => {
                 self.drop_message(section, DropCause::FullInbox)
             }
