@@ -4,6 +4,7 @@
 
 mod contracts;
 mod crashes;
+mod history;
 mod libraries;
 mod meaning;
 mod metamorphic;

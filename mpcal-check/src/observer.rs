@@ -187,6 +187,12 @@ impl Observer {
             .next()
             .ok_or("the model has no initial state")?;
         let mut hidden = BTreeMap::new();
+        for at in shared.program.history_globals() {
+            let why = "is a history variable, and no node computes it: check this property with `mpcal-build trace check`, \
+                       and remove it from the simulation's configuration";
+            hidden.insert(ObservedVariable::Global(at), why.to_owned());
+        }
+
         let mut ghosts = Vec::new();
         for (n, process) in state.processes.iter().enumerate() {
             for parameter in shared

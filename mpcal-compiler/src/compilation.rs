@@ -396,6 +396,7 @@ impl Compilation {
             let resolved = self.resolved().ok()?;
             let mut model = resolved.model.clone();
             let normal = crate::middle::normalize::normalize(&mut model, out);
+            crate::front::check::check_history(&model, &normal, out);
             self.check_crashes(&model, &normal, out);
             crate::front::check::warn_computed_inboxes(&model, &normal, out);
             crate::front::check::check_requests(&self.sources, &model, &normal, out);
@@ -680,7 +681,7 @@ impl Compilation {
             let typed = self.typed()?;
             // Hash the model before specialization, because the copies of operators that it makes depend on the mapping
             // macros.
-            let mut written = self.with_assertions(&mut Diagnostics::default())?;
+            let mut written = self.generated_trees(&mut Diagnostics::default())?;
             crate::front::configuration::configure(&mut written.model, self.configuration()?);
             let declared_count = self.files()?.0.block.archetypes.len();
             let hash = crate::middle::fingerprint::model_hash(

@@ -9,6 +9,7 @@
 //! * `message_sets`: the parameters that are mapped via `MessageSet`, and their sends.
 //! * `contract`: the facts that mapping macros declare about their resources.
 //! * `environment`: the choices that mapping macros leave to the environment.
+//! * `history`: the steps and parameters that exist only for history variables.
 //! * `observed`: the local variables and labels that mapping macros read.
 //! * `operator_reads`: the reads of global variables that operators make for archetypes.
 //! * `overrides`: the entries of the configuration that passes after name resolution apply.
@@ -30,6 +31,7 @@ pub(crate) mod alpha_rename;
 pub(crate) mod contract;
 pub(crate) mod environment;
 pub(crate) mod evaluation;
+pub(crate) mod history;
 pub(crate) mod layout;
 pub(crate) mod message_sets;
 pub(crate) mod normal;

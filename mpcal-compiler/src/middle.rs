@@ -2,7 +2,7 @@
 //!
 //! `normalize` splits bodies into critical sections, which all back ends read. For Rust output, these passes follow:
 //!
-//! 1. `assertions` turns process-local invariants into `assert` steps.
+//! 1. `assertions` turns process-local invariants into `assert` steps, and `erase` removes the history variables.
 //! 2. `specialize` makes all operators first-order. The interpreter also runs this form.
 //! 3. `annotations` collects the `@type` and `@rust` comments.
 //! 4. `monomorphize` copies operators that are used at several types.
@@ -20,6 +20,7 @@ pub(crate) mod assertions;
 pub(crate) mod blockers;
 pub(crate) mod cost;
 pub(crate) mod environment;
+pub(crate) mod erase;
 pub(crate) mod fingerprint;
 pub(crate) mod infer;
 pub(crate) mod monomorphize;

@@ -59,7 +59,7 @@ pub(super) fn test(checked: &CheckedModel<'_>, report: &Report) -> Result<Option
     Ok(Some(format!("//! {description}\n//!\n{body}")))
 }
 
-/// Returns `true` if `verdict` depends on a scenario, a user's specification, a contract or idle states, which
+/// Returns `true` if `verdict` depends on a scenario, a user's specification, a contract, a history variable or idle states, which
 /// generated code lacks.
 fn needs_model(checked: &CheckedModel<'_>, verdict: &Verdict) -> bool {
     let has_scenario = checked.model.needs_translation() || checked.config.scenario.nodes.is_some();
@@ -67,6 +67,7 @@ fn needs_model(checked: &CheckedModel<'_>, verdict: &Verdict) -> bool {
     has_scenario
         || checked.model.checkable_model().is_none()
         || checked.model.has_guarded_reads()
+        || checked.model.has_history()
         || is_deadlock && IdleTest::new(checked.program).is_some()
 }
 

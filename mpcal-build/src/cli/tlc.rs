@@ -224,6 +224,11 @@ impl Tlc {
             .filter(|file| has_plain_algorithm(file))
         {
             let path = Path::new(&translated.path);
+            // A module that is bundled in the root's file has no file of its own.
+            if path == self.file || !path.is_file() {
+                continue;
+            }
+
             let written = read(path)?;
             if written.text == translated.text {
                 continue;

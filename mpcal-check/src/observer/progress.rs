@@ -214,7 +214,7 @@ impl Monitor {
         let mut visited = BTreeSet::from([state.globals.clone()]);
         let mut pending = vec![state.globals];
         while let Some(globals) = pending.pop() {
-            let successors = program.run(&globals, &state.processes[process]);
+            let successors = program.run_as_node(&globals, &state.processes[process]);
             accessed.extend(
                 successors
                     .touched

@@ -1,8 +1,11 @@
-//! Tests of the ghost variables, which follow a script of accesses on a model with one standard macro.
+//! Tests of the ghost variables, which follow a script of accesses on a model with one standard macro, and of history
+//! variables.
 
 use std::sync::Arc;
 
 use mpcal_compiler::{Compilation, Options, Source};
+use mpcal_runtime::Inspection;
+use mpcal_sim::simulation::Invariants;
 use mpcal_values::steps::Access;
 use mpcal_values::Value;
 
@@ -397,4 +400,47 @@ fn a_lost_disk_has_the_effects_of_a_crash() {
         .send(1, &[6])
         .receive(&[6, 8])
         .expect(EMPTY);
+}
+
+#[test]
+fn only_a_property_that_reads_a_history_variable_is_refused() {
+    let text = r"---- MODULE m ----
+        EXTENDS Naturals
+        (* --mpcal M {
+          archetype Watcher(ref level, ref seen) { watch: seen := seen \cup {level}; }
+          variables level = 0,
+            \* @history
+            seen = {};
+          process (watcher = 1) == instance Watcher(ref level, ref seen);
+        } *)
+        Low == level = 0
+        Unseen == 1 \notin seen
+        ====";
+
+    // The node has neither parameter, and that must not hide `level`, which another node may supply.
+    let watcher = Inspection {
+        name: "Watcher",
+        process: Value::Int(1),
+        label: "Done",
+        variables: Vec::new(),
+        parameters: Vec::new(),
+    };
+    let observe = |invariant: &str| {
+        let options = Options {
+            configuration: Some(Source::new("m.cfg", format!("INVARIANT {invariant}"))),
+            ..Options::default()
+        };
+        let compilation = Compilation::new(Source::new("m.tla", text), &|_| None, options);
+
+        let mut observer = Interpreted::new(&compilation).unwrap().observer();
+        observer.start("node", &watcher)?;
+        observer.step("node", &watcher)
+    };
+
+    observe("Low").unwrap();
+    let refusal = observe("Unseen").unwrap_err().to_string();
+    assert!(
+        refusal.contains("Unseen reads seen, which is a history variable"),
+        "{refusal}"
+    );
 }

@@ -12,6 +12,7 @@ use crate::front::resolve::warn_specialized_values;
 use crate::ir::resolved::{Argument, Process};
 use crate::ir::translated::RefArgument;
 use crate::ir::trees::Trees;
+use crate::middle::erase::erase_history;
 use crate::middle::infer::TypedModel;
 use crate::middle::specialize::specialize;
 
@@ -33,24 +34,59 @@ impl Compilation {
     /// Returns the normal form after specialization, which makes all operators first-order and top-level.
     ///
     /// In the result, no operator takes another operator as an argument. An operator receives the outer names that it
-    /// captures as extra parameters.
+    /// captures as extra parameters. History variables are erased, unless [`Options::closed`](super::Options::closed) is
+    /// set.
     #[must_use]
     pub fn specialized(&self) -> Option<&Trees> {
-        let find = |out: &mut Diagnostics| self.specialize_in(Edition::of(&self.sources), out);
+        let find = |out: &mut Diagnostics| {
+            self.specialize_in(self.generated_trees(out)?, Edition::of(&self.sources), out)
+        };
         self.memoize(&self.specialized, find).ok()
     }
 
     /// Returns the types that the model would have in `edition`. The caller provides a large stack.
     pub(crate) fn typed_in(&self, edition: Edition) -> Option<TypedModel> {
         let ignored = &mut Diagnostics::default();
-        self.infer(self.specialize_in(edition, ignored)?, ignored)
+        let trees = self.generated_trees(ignored)?;
+        self.infer(self.specialize_in(trees, edition, ignored)?, ignored)
     }
 
-    fn specialize_in(&self, edition: Edition, out: &mut Diagnostics) -> Option<Trees> {
+    /// Returns the specialized form with the history variables. The caller provides a large stack.
+    pub(crate) fn specialized_with_history(&self) -> Option<Trees> {
+        let ignored = &mut Diagnostics::default();
+        let trees = self.with_assertions(ignored)?;
+        self.specialize_in(trees, Edition::of(&self.sources), ignored)
+    }
+
+    /// Returns `true` if the model has a variable with `@history`, which its generated code lacks.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_history(&self) -> bool {
+        self.model().is_some_and(|model| !model.history.is_empty())
+    }
+
+    /// Returns the normal form of the model that generated code implements.
+    pub(super) fn generated_trees(&self, out: &mut Diagnostics) -> Option<Trees> {
+        let mut trees = self.with_assertions(out)?;
+        if self.options.closed {
+            // Closed code runs in the checker, whose properties read the history variables.
+            trees.model.history.clear();
+        } else {
+            erase_history(&mut trees);
+        }
+        Some(trees)
+    }
+
+    fn specialize_in(
+        &self,
+        trees: Trees,
+        edition: Edition,
+        out: &mut Diagnostics,
+    ) -> Option<Trees> {
         let Trees {
             mut model,
             mut normal,
-        } = self.with_assertions(out)?;
+        } = trees;
         model.is_closed = self.options.closed;
         model.edition = edition;
         model.specializes_operators = self.specializes_operators

@@ -6,7 +6,6 @@ use super::{on_stack, Compilation};
 use crate::back::pluscal::lower::TargetLanguage;
 use crate::back::pluscal::{self, Translation};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
-use crate::base::edition::Edition;
 use crate::base::source::{MappedText, Source};
 use crate::front::imports::invariants;
 use crate::ir::origins::Origins;
@@ -287,7 +286,9 @@ impl Compilation {
             pluscal::translate(&self.sources, file, modules, trees, &HashSet::new(), out)?;
         if translation.compares_values {
             // Types are needed only if TLC has to compare values of variables. Type errors are irrelevant here.
-            if let Some(TypedModel { model, types, .. }) = self.typed_in(Edition::of(&self.sources))
+            let infer = |trees| self.infer(trees, &mut Diagnostics::default());
+            if let Some(TypedModel { model, types, .. }) =
+                self.specialized_with_history().and_then(infer)
             {
                 let variables = model.variables.iter().zip(&types.variables);
                 let incomparable: HashSet<_> = variables

@@ -37,12 +37,13 @@ use crate::ir::resolved::{
     Archetype, ArchetypeId, Argument, BoundId, Constant, ConstantId, Expr, ExprKind, Initial,
     Model, OperatorId, Procedure, ProcedureId, Process, Variable, VariableId, VariableKind,
 };
+use crate::syntax::annotations::keywords::HISTORY;
 use crate::syntax::ast::{self, Block, Module, Name, ProcessKind};
 use crate::syntax::options::AlgorithmOptions;
 
 pub(crate) use overrides::warn_specialized_values;
 pub(crate) use properties::PropertyScope;
-pub(crate) use stmt::{each_expr, each_inside};
+pub(crate) use stmt::{each_expr, each_inside, inner_mut};
 
 use definitions::Occurrence;
 use globals::CapturedVariable;
@@ -313,6 +314,9 @@ impl<'a> ModelBuilder<'a, '_> {
             let id = self.declare_variable(variable, VariableKind::Global);
             self.model.globals.push(id);
             self.globals.insert(variable.name.text, id);
+            if HISTORY.above(self.source, variable.name.span).is_some() {
+                self.model.history.push(id);
+            }
         }
         self.in_global_initial = true;
         for (variable, id) in block.variables.iter().zip(self.model.globals.clone()) {

@@ -138,6 +138,8 @@ pub struct Model {
     pub(crate) contracts: Vec<super::contract::Contract>,
     /// The constants that are annotated with `@open`.
     pub(crate) open_sets: Vec<ConstantId>,
+    /// The global variables that are annotated with `@history`.
+    pub(crate) history: Vec<VariableId>,
     /// The state of processes that mapping macros read.
     pub(crate) observed: super::observed::ObservedState,
     /// The reads of global variables that operators make for archetypes.

@@ -14,6 +14,7 @@ pub(crate) mod uses;
 use self::inboxes::{InboxPattern, InboxRead};
 use self::uses::Access;
 use super::contract::CrashRule;
+use super::history::HistorySlice;
 use super::normal::Normal;
 use super::resolved::{
     Argument, Expr, ExprKind, MappingMacroId, Model, Process, Standard, VariableId, VariableKind,
@@ -31,6 +32,8 @@ pub(crate) struct ProcessStorage<'m> {
     /// The value parameters and local variables that keep their initial values.
     pub(crate) fixed: Vec<VariableId>,
     pub(crate) parameters: Vec<ParameterStorage<'m>>,
+    /// The `ref` parameters that serve only history variables. A node lacks them, so they are not among `parameters`.
+    erased: Vec<VariableId>,
     /// `true` in the description of a crash that [loses the disk](Self::without_disk) too.
     pub(crate) has_lost_disk: bool,
 }
@@ -89,6 +92,9 @@ impl<'m> ProcessStorage<'m> {
         let is_durable = |id: VariableId| model.variable(id).is_durable;
 
         let fixed = uses::fixed_variables(model, normal, process.archetype);
+        let history = HistorySlice::new(model, normal);
+        let mut erased = archetype.parameters.clone();
+        erased.retain(|parameter| history.has_parameter(*parameter));
 
         let mut parameters = Vec::new();
         for ((&parameter, argument), mapping) in archetype
@@ -100,6 +106,10 @@ impl<'m> ProcessStorage<'m> {
             let VariableKind::Ref(index_count) = model.variable(parameter).kind else {
                 continue;
             };
+            if erased.contains(&parameter) {
+                continue;
+            }
+
             let global = match argument {
                 Argument::Ref(global, ..) => Some(*global),
                 Argument::Value(_) => None,
@@ -144,6 +154,7 @@ impl<'m> ProcessStorage<'m> {
                 .collect(),
             fixed,
             parameters,
+            erased,
             has_lost_disk: false,
         }
     }
@@ -163,7 +174,9 @@ impl<'m> ProcessStorage<'m> {
     /// argument.
     pub(crate) fn loses(&self, variable: VariableId) -> bool {
         let Some(parameter) = self.parameter(variable) else {
-            return !self.is_durable && !self.durable_locals.contains(&variable);
+            let is_kept =
+                self.durable_locals.contains(&variable) || self.erased.contains(&variable);
+            return !self.is_durable && !is_kept;
         };
         if let Some(delivery) = parameter.delivery() {
             return delivery != Delivery::Durable || self.has_lost_disk;

@@ -27,6 +27,7 @@ use self::hoist::Hoister;
 use self::parameters::Route;
 pub(crate) use self::parameters::Routes;
 use crate::ir::alpha_rename::free::bound_by;
+use crate::ir::history::HistorySlice;
 use crate::ir::normal::{Normal, Step};
 use crate::ir::operator_reads::ImpliedAccess;
 use crate::ir::production::expression;
@@ -71,12 +72,17 @@ pub(crate) fn record_accesses(model: &mut Model, normal: &Normal) {
 
     let first_bound = model.bounds.len();
     let mut explicit = normal.clone();
+    HistorySlice::new(model, normal).remove_steps(&mut explicit);
+
+    // An earlier refusal may belong to a step that nodes skip.
+    let earlier = std::mem::take(&mut model.operator_reads.refusals);
     rewrite(model, &mut explicit, Selection::All);
 
     // After a refusal there are no nodes.
     if model.bounds.len() > first_bound && model.operator_reads.refusals.is_empty() {
         model.operator_reads.implied = new_accesses(&explicit, first_bound);
     }
+    model.operator_reads.refusals.extend(earlier);
 
     // The passes that choose fresh names avoid every name in this list.
     model.bounds.truncate(first_bound);

@@ -18,6 +18,7 @@ use std::collections::HashSet;
 
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
+use crate::ir::history::HistorySlice;
 use crate::ir::normal::{Block, End, Step};
 use crate::ir::resolved::{ArchetypeId, Definition, Expr, ExprKind, Model, OperatorId, VariableId};
 use crate::ir::trees::Trees;
@@ -143,6 +144,7 @@ pub(crate) fn instrument(trees: &mut Trees) -> Result<HashSet<(String, String)>,
         taken: VariableId(0),
         rest: VariableId(0),
         mapped: Vec::new(),
+        history: HistorySlice::new(model, normal),
         model,
     };
     instrumenter.taken = instrumenter.variable("recordedTaken", "RecordedStart");
@@ -187,6 +189,8 @@ struct TraceInstrumenter<'m> {
     /// The parameters that have a mapping macro, in the archetype being instrumented. Only reads of these parameters
     /// are matched against the trace.
     mapped: Vec<VariableId>,
+    /// The steps that nodes skip, and therefore do not record.
+    history: HistorySlice,
 }
 
 impl TraceInstrumenter<'_> {
@@ -319,12 +323,17 @@ impl TraceInstrumenter<'_> {
                     group,
                     ..
                 } => {
-                    let access = self.access(parameter, true, indices.clone(), value.clone());
+                    let access = if self.history.contains(&step) {
+                        Vec::new()
+                    } else {
+                        self.access(parameter, true, indices.clone(), value.clone())
+                            .into()
+                    };
                     let at = current_group
                         .filter(|(of, _)| Some(*of) == group)
                         .map_or(all.len(), |(_, at)| at);
+                    current_group = group.map(|group| (group, at + access.len()));
                     all.splice(at..at, access);
-                    current_group = group.map(|group| (group, at + 2));
                     all.push(step);
                 }
                 Step::If(condition, yes, no) => {

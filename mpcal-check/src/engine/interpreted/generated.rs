@@ -52,6 +52,11 @@ impl GeneratedCode {
         let cells = model.program.cells(&model.first);
         let cell_count = model.program.globals().count() + cells.len();
         let width = cell_count + model.first.len();
+        if code.cell_count < cell_count && model.program.history_globals().next().is_some() {
+            return Err(EvalError(
+                "the compiled code lacks the model's history variables: check it with `mpcal-build verify --compiled`".to_owned(),
+            ));
+        }
         if code.cell_count != cell_count || code.initial.iter().any(|row| row.len() != width) {
             return Err(EvalError(
                 "the variables or processes of the compiled code differ from the model's"

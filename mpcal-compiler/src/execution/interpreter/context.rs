@@ -87,6 +87,8 @@ pub(crate) struct EvalContext<'r> {
     pub(crate) step_start_values: Vec<(u16, Value)>,
     /// The source locations at which execution paths blocked, or `None` if these locations are not collected.
     pub(crate) blocked_at: Option<Vec<Span>>,
+    /// `true` to skip the steps that exist only for history variables, as a node does.
+    pub(crate) skips_history: bool,
     /// The record of the current path's decisions and accesses, or `None` if they are not recorded.
     pub(crate) path: Option<Box<PathLog>>,
 }
@@ -130,6 +132,7 @@ impl<'r> EvalContext<'r> {
             old_values: Vec::new(),
             step_start_values: Vec::new(),
             blocked_at: None,
+            skips_history: false,
             path: None,
         }
     }

@@ -39,7 +39,8 @@ pub fn explore(
     constants: &HashMap<String, Value>,
     limit: usize,
 ) -> Result<ExplorationSummary, String> {
-    let Some(Trees { model, normal }) = compilation.specialized() else {
+    let complete = |_| with_stack(|| compilation.specialized_with_history());
+    let Some(Trees { model, normal }) = &compilation.specialized().and_then(complete) else {
         return Err(compilation.report(false));
     };
     if compilation.crash_count().is_some_and(|count| count > 0) {

@@ -9,6 +9,7 @@ use mpcal_values::Value;
 
 use super::predicate::Part;
 use super::program::{CallFrame, Pc, Process, Program, VariableLocation};
+use crate::ir::history::HistorySlice;
 use crate::ir::normal::End;
 use crate::ir::resolved::{
     Argument, Expr, ExprKind, FairAction, MappingMacroId, Observation, Role, Standard, VariableId,
@@ -39,7 +40,22 @@ pub enum BackingVariable {
 }
 
 impl Program {
-    /// Returns the `ref` parameters of a process.
+    /// Returns the part of the model that generated code lacks.
+    pub(crate) fn history_slice(&self) -> &HistorySlice {
+        let find = || HistorySlice::new(&self.model, &self.normal);
+        self.code().history.get_or_init(find)
+    }
+
+    /// Returns the indices of the history variables among the global variables.
+    #[doc(hidden)]
+    pub fn history_globals(&self) -> impl Iterator<Item = usize> + '_ {
+        self.model
+            .history
+            .iter()
+            .filter_map(|id| self.global_index(*id))
+    }
+
+    /// Returns the `ref` parameters that a process has on a node.
     pub fn refs(&self, process: &Process) -> impl Iterator<Item = Ref<'_>> {
         let instance = &self.model.processes[process.declaration];
         let parameters = &self.model.archetypes[instance.archetype.index()].parameters;
@@ -52,6 +68,10 @@ impl Program {
                 let VariableKind::Ref(index_count) = parameter.kind else {
                     return None;
                 };
+                if !self.model.history.is_empty() && self.history_slice().has_parameter(*id) {
+                    return None;
+                }
+
                 let passed = match argument {
                     Argument::Ref(passed, ..) => *passed,
                     Argument::Value(_) => *id,

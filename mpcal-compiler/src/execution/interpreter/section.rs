@@ -134,6 +134,25 @@ impl Program {
         process: &Process,
         matcher: Option<StepMatcher<'r>>,
     ) -> (Successors, Option<StepMatcher<'r>>) {
+        // One process's log does not determine a history variable, and none of its accesses depends on one.
+        let skips_history = matcher.as_ref().is_some_and(StepMatcher::is_isolated);
+        self.run_paths(globals, process, matcher, skips_history)
+    }
+
+    /// Executes the current critical section like [`run`](Self::run), but leaves out the history variables.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn run_as_node(&self, globals: &[Value], process: &Process) -> Successors {
+        self.run_paths(globals, process, None, true).0
+    }
+
+    fn run_paths<'r>(
+        &'r self,
+        globals: &[Value],
+        process: &Process,
+        matcher: Option<StepMatcher<'r>>,
+        skips_history: bool,
+    ) -> (Successors, Option<StepMatcher<'r>>) {
         let mut successors = Successors {
             touched: Vec::new(),
             ways: Vec::new(),
@@ -148,6 +167,7 @@ impl Program {
             return (successors, matcher);
         };
         let mut run = EvalContext::new(self, globals.to_vec(), process.clone());
+        run.skips_history = skips_history && !self.model.history.is_empty();
         (run.replay, run.matcher) = (matcher.as_ref().map(|_| Default::default()), matcher);
         run.each_path(globals, process, |run| {
             let result = run.block(&section.block);
@@ -535,6 +555,10 @@ impl<'r> EvalContext<'r> {
 
     /// Executes `step`, which the steps in `rest` follow.
     fn step(&mut self, step: &'r Step, rest: &'r [Step]) -> Result<(), PathStop> {
+        if self.skips_history && self.program.history_slice().contains(step) {
+            return Ok(());
+        }
+
         match step {
             Step::Let { bound, .. } if let Some(set) = self.recorded_set(*bound) => {
                 self.bind_value(*bound, Ok(set))

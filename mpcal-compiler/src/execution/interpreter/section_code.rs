@@ -11,6 +11,7 @@ use crate::base::source::Span;
 use crate::execution::lowering::lower::{Lowering, Target};
 use crate::execution::validation::direct::ConstantOperators;
 use crate::execution::validation::pruning::ArmAccesses;
+use crate::ir::history::HistorySlice;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{Argument, Expr, Initial};
 use crate::ir::terms::term;
@@ -22,6 +23,8 @@ pub(crate) struct SectionCode {
     pub(crate) constant_operators: ConstantOperators,
     /// The table for matching logged steps, once it is needed.
     pub(crate) arm_accesses: OnceLock<ArmAccesses>,
+    /// The steps and parameters that nodes lack, once they are needed.
+    pub(crate) history: OnceLock<HistorySlice>,
     /// The entry of each outermost expression, by the expression's address in the program.
     entries: HashMap<usize, Entry>,
 }
@@ -153,6 +156,7 @@ impl SectionCode {
             expressions,
             constant_operators: ConstantOperators::new(model, &inputs),
             arm_accesses: OnceLock::new(),
+            history: OnceLock::new(),
             entries,
         }
     }

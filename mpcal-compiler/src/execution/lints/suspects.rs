@@ -42,7 +42,11 @@ impl Suspects {
     /// must have been created by [`Program::watching`].
     #[must_use]
     pub fn of(program: &Program, compilation: &Compilation) -> Self {
-        let typed = compilation.typed().filter(|_| !has_unusual_values(program));
+        // The typed model lacks the statements for history variables, so it cannot clear their sections.
+        let is_complete = !compilation.has_history();
+        let typed = compilation
+            .typed()
+            .filter(|_| is_complete && !has_unusual_values(program));
         Self {
             cleared: typed
                 .map(|typed| cleared(typed, compilation))

@@ -129,7 +129,8 @@ impl Program {
         }
     }
 
-    /// Returns the variables that a process accesses through `ref` parameters without a mapping macro.
+    /// Returns the variables that a process accesses through `ref` parameters without a mapping macro. History variables
+    /// are not among them, because no log has their accesses.
     pub(crate) fn plain_variables(&self, process: &Process) -> Vec<VariableId> {
         let instance = &self.model.processes[process.declaration];
         let parameters = &self.model.archetypes[instance.archetype.index()].parameters;
@@ -143,7 +144,8 @@ impl Program {
             Argument::Ref(passed, ..) => *passed,
             Argument::Value(_) => *parameter,
         };
-        plain.map(variable).collect()
+        let is_logged = |variable: &VariableId| !self.model.history.contains(variable);
+        plain.map(variable).filter(is_logged).collect()
     }
 
     /// Returns the indices of the global variables that a process accesses through `ref` parameters without a mapping

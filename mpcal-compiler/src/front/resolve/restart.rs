@@ -161,8 +161,9 @@ impl Restarter<'_> {
                 let Some(Argument::Ref(global, 0, span)) = process.arguments.get(at) else {
                     continue;
                 };
+                let is_history = model.history.contains(global);
                 let global = model.variable(*global);
-                if global.is_durable || process.mappings[at].is_some() {
+                if global.is_durable || is_history || process.mappings[at].is_some() {
                     continue;
                 }
                 self.out.push(
@@ -235,6 +236,7 @@ impl Restarter<'_> {
             .filter(|process| is_own && process.archetype.index() == n);
         let mut initials = instances.map(|process| match &process.arguments[at] {
             _ if process.mappings[at].is_some() => None,
+            Argument::Ref(global, ..) if self.model.history.contains(global) => None,
             Argument::Ref(global, indices, _) => {
                 let global = self.model.variable(*global);
                 (*indices > 0 && !global.is_durable).then(|| global.initial.clone())

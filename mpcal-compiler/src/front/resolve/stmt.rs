@@ -507,7 +507,7 @@ pub(crate) fn each_expr<'s>(s: &'s Stmt, f: &mut dyn FnMut(&'s Expr)) {
 }
 
 /// Returns the statement lists that are nested directly inside a statement.
-pub(super) fn inner_mut(kind: &mut StmtKind) -> Vec<&mut Vec<Stmt>> {
+pub(crate) fn inner_mut(kind: &mut StmtKind) -> Vec<&mut Vec<Stmt>> {
     match kind {
         StmtKind::If(_, a, b) => vec![a, b],
         StmtKind::While(_, body) | StmtKind::With(_, _, _, body) | StmtKind::Block(body) => {

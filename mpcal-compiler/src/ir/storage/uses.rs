@@ -5,6 +5,7 @@
 
 use std::collections::{HashMap, HashSet};
 
+use crate::ir::history::HistorySlice;
 use crate::ir::normal::{Body, End, Normal, Step};
 use crate::ir::resolved::{
     ArchetypeId, Argument, BoundId, Expr, ExprKind, Initial, Model, VariableId, VariableKind,
@@ -18,13 +19,14 @@ pub(crate) struct Access<'m> {
     pub(crate) indices: Vec<&'m Expr>,
 }
 
-/// Returns the accesses of `archetype` through its `parameter`.
+/// Returns the accesses that a node makes through the `parameter` of `archetype`.
 pub(crate) fn accesses<'m>(
     model: &'m Model,
     normal: &'m Normal,
     archetype: ArchetypeId,
     parameter: VariableId,
 ) -> Vec<Access<'m>> {
+    let history = HistorySlice::new(model, normal);
     let mut found = Vec::new();
     let mut seen = HashSet::new();
     let mut pending = vec![(&normal.archetypes[archetype.index()], parameter)];
@@ -44,6 +46,7 @@ pub(crate) fn accesses<'m>(
         };
         for section in &body.sections {
             section.block.each_step(&mut |step| match step {
+                _ if history.contains(step) => {}
                 Step::Let { bound, value, .. } => {
                     _ = aliases.insert(*bound, resolve(&aliases, value))
                 }

@@ -12,7 +12,7 @@ use crate::front::imports::Libraries;
 use crate::front::{crashes, edition};
 use crate::ir::resolved::Model;
 use crate::syntax::annotations::keywords::{
-    Claim, Keyword, CONTRACT, EDITION, KEYWORDS, SPECIALIZE,
+    Claim, Keyword, CONTRACT, EDITION, HISTORY, KEYWORDS, SPECIALIZE,
 };
 use crate::syntax::annotations::{mentions, violations, Mention};
 use crate::syntax::ast::Block;
@@ -38,6 +38,8 @@ pub(crate) fn warn(
     claims.extend(opaque::claims(sources, model, &imported));
     claims.extend(open_sets.iter().filter(|it| it.1).map(|(span, _)| span));
     claims.extend(specialize::claims(sources, &imported));
+    let history = model.history.iter().map(|id| model.variable(*id).span);
+    claims.extend(history.filter_map(|name| Some(HISTORY.above(sources, name)?.marker)));
 
     for file in sources.files() {
         // The annotations of another model are checked when that model is compiled.
@@ -90,7 +92,10 @@ fn unclaimed<'s>(file: &'s Source, claims: &HashSet<Span>, block: Span) -> Vec<A
         let is_unrelated = keyword.marker == CONTRACT.marker
             && !(attempt.is_spelt_correctly() && mention.after.trim().is_empty())
             && mention.mapping_macro().is_none();
-        !is_unrelated && !attempt.is_prose(describes_another)
+
+        // The header of a file may use `@history` as a heading.
+        let is_heading = keyword.marker == HISTORY.marker && !in_block;
+        !is_unrelated && !is_heading && !attempt.is_prose(describes_another)
     });
     ignored
 }

@@ -44,6 +44,7 @@ keywords! {
     EDITION:    "@edition:",   edition,            ByPass,    ": 2;",                "in the model's file";
     FAIR:       "@fair",       alone_on_line,      Unchecked, "",                    "directly above an `either`";
     GHOST:      "@ghost",      proof_names,        Unchecked, ": history;",          "in the configuration";
+    HISTORY:    "@history",    whole_line_comment, ByPass,    "",                    "directly above a global variable";
     RESOURCE:   "@resource:",  first_on_line,      ByPass,    ": some_crate::Type;", "directly above a mapping macro";
     OPEN:       "@open",       alone_on_line,      ByPass,    "",                    "directly above a constant";
     PIN:        "@pin",        proof_names,        Unchecked, ": N;",                "in the configuration";
