@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use mpcal_check::{ComponentValue, Interpreted, System, Worker};
 use mpcal_compiler::eval::{CrashState, Crashes, Program, State};
 use mpcal_values::operators::value_at;
-use mpcal_values::Value;
+use mpcal_values::{Data, Value};
 
+use super::pairs::PAIRS;
 use super::{compile, MEMORY, MESSAGES, RESOURCES};
 
 /// The values of the global variables, and then the label and the archetype's variables of each process.
@@ -61,11 +62,17 @@ fn interpreted(program: &Program) -> CrashSteps {
                 next.processes[index] = transition.process;
                 for (at, value) in transition.globals {
                     let at = usize::from(at);
-                    crashes.record_read(
-                        &mut added,
-                        (at, &[Value::Int(2)]),
-                        [&state.globals[at], &value],
-                    );
+                    for inbox in [
+                        Value::Int(2),
+                        (1_i64, 2_i64).to_value(),
+                        (1_i64, 4_i64).to_value(),
+                    ] {
+                        crashes.record_read(
+                            &mut added,
+                            (at, &[inbox]),
+                            [&state.globals[at], &value],
+                        );
+                    }
                     next.globals[at] = value;
                 }
                 pending.push((next, added));
@@ -148,6 +155,13 @@ fn the_interpreter_and_the_translation_have_the_same_crashes() {
 
     // Only the translation loses the messages of a sender that has exited.
     let reliable = with_link("ReliableLink").replace(":= 2;", ":= 2; idle: await FALSE;");
+    let [to_worker, to_clerk] = ["2", "Desk"].map(|receiver| {
+        let sends = "net[<<self, 2>>] := 1; net[<<self, 3>>] := 1; net[<<self, Desk>>] := 1;";
+        PAIRS.replace(
+            sends,
+            &format!("net[<<self, {receiver}>>] := 1; idle: await FALSE;"),
+        )
+    });
     let cache = r"\* @contract
       \*   crash: resets;
       mapping macro Cache { read { yield $variable; } write { yield $value; } }
@@ -158,7 +172,9 @@ fn the_interpreter_and_the_translation_have_the_same_crashes() {
     );
     super::survives_a_crash(&volatile, "INVARIANT Starts Stays");
 
-    for model in [MEMORY, MESSAGES, &reliable, &durable, RESOURCES, &volatile] {
+    for model in [
+        MEMORY, MESSAGES, &reliable, &durable, RESOURCES, &volatile, &to_worker, &to_clerk,
+    ] {
         mpcal_compiler::with_stack(|| {
             let compilation = compile(model);
             let program = Program::of(&compilation).unwrap();

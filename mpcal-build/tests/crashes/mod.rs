@@ -7,6 +7,7 @@ mod duplicates;
 mod exits;
 mod library;
 mod lost_disks;
+mod pairs;
 #[cfg(feature = "cluster")]
 mod placement;
 mod traces;

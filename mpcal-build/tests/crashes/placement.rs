@@ -1,5 +1,6 @@
 //! Tests of `verify --cluster`.
 
+use super::pairs::PAIRS;
 use super::{project, MEMORY, MESSAGES, PASSED, STORED};
 use crate::project::Project;
 
@@ -52,6 +53,18 @@ fn the_processes_of_a_node_crash_together() {
 
     together("INVARIANT RunsTwice").expect(&verify, 1, "NodeCrash({1, 2, 3})");
     together("PROPERTY Lockstep").expect(&verify, 0, PASSED);
+}
+
+#[test]
+fn processes_share_a_node_only_if_their_patterns_match_one_inbox() {
+    let separate = |model: &str| deployed(project(model, ""), &["1", "2", "3", "9"], "");
+
+    separate(PAIRS).expect(VERIFY, 0, PASSED);
+    let (code, text) = separate(&PAIRS.replace("Desk == 4", "Desk == 3")).run(VERIFY);
+    assert!(
+        code != Some(0) && text.contains("`w(3)` and `c(9)` share the variable `net`"),
+        "{text}"
+    );
 }
 
 #[test]

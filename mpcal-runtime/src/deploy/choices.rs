@@ -110,7 +110,10 @@ pub(super) type ChoiceId = (Option<usize>, &'static str);
 #[derive(Default)]
 pub(super) struct Choices {
     pub(super) given: GivenValues,
-    made: BTreeMap<ChoiceId, Choice>,
+    /// The choices in the order of the model.
+    made: Vec<Choice>,
+    /// The position of each variable's choice in `made`.
+    positions: BTreeMap<ChoiceId, usize>,
     /// The processes that have a durable label or a durable local variable.
     pub(super) durable_processes: BTreeSet<usize>,
     /// The reason why a choice has ended the survey.
@@ -119,6 +122,8 @@ pub(super) struct Choices {
 
 /// The initial value of one variable.
 struct Choice {
+    /// The position of the process in the plan, or `None` for a global variable.
+    process: Option<usize>,
     /// The parts of the variable's key in `[initial]`.
     path: Vec<String>,
     value: Value,
@@ -152,17 +157,18 @@ impl Choices {
         }
     }
 
+    /// Returns the global variables by name, so that a version of the model may reorder them.
     fn globals(&self) -> impl Iterator<Item = (&'static str, &Choice)> {
         let globals = self
-            .made
+            .positions
             .iter()
             .filter(|((process, _), _)| process.is_none());
-        globals.map(|((_, name), choice)| (*name, choice))
+        globals.map(|((_, name), position)| (*name, &self.made[*position]))
     }
 
     /// Returns the value that the survey has chosen. With `is_logged`, logs a default.
     pub(super) fn recall(&self, id: ChoiceId, is_logged: bool) -> Option<Value> {
-        let choice = self.made.get(&id)?;
+        let choice = &self.made[*self.positions.get(&id)?];
         if is_logged && choice.is_left_open {
             tracing::info!(
                 "the initial value of `{}` defaults to {}, the least of {}: to choose another, set it in `[initial]` in \
@@ -224,6 +230,7 @@ impl Plan {
             .ok_or_else(|| refuse(format!("is {value}, but must be in {description}")))?;
 
         let choice = Choice {
+            process: position,
             path,
             is_least: least.as_ref() == Some(&value),
             value: value.clone(),
@@ -231,7 +238,8 @@ impl Plan {
             set: description,
             is_left_open,
         };
-        self.choices.made.insert(id, choice);
+        self.choices.positions.insert(id, self.choices.made.len());
+        self.choices.made.push(choice);
         Ok(value)
     }
 }

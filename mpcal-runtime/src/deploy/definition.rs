@@ -74,9 +74,15 @@ impl Definition {
             return Ok(constants);
         }
 
-        (self.model.derive_checker_only)(&constants).map_err(|error| {
-            Error::from(error).about("cannot evaluate the checker-only constants for `in_memory`")
-        })
+        // The macros need not use the constant, so a program that ran with its placeholder keeps running.
+        let derived = (self.model.derive_checker_only)(&constants);
+        Ok(derived.unwrap_or_else(|cause| {
+            log_warning(&format!(
+                "the checker-only constants that the `.cfg` file replaces have arbitrary values in the mapping macros, \
+                 because one cannot be evaluated: {cause}; change the constants that it depends on"
+            ));
+            constants
+        }))
     }
 
     /// Returns the constants that the program has set, or else those of the model's configuration.

@@ -30,7 +30,7 @@ impl GivenValues {
 impl Choices {
     /// Returns the key and the value of each choice, and the description of its set.
     pub(in crate::deploy) fn entries(&self) -> Vec<(&[String], Json, &str)> {
-        let choices = self.made.values();
+        let choices = self.made.iter();
         choices
             .map(|choice| (&choice.path[..], json::write(&choice.shown), &*choice.set))
             .collect()
@@ -43,7 +43,7 @@ impl Plan {
         let paths: BTreeSet<_> = self
             .choices
             .made
-            .values()
+            .iter()
             .map(|Choice { path, .. }| &path[..])
             .collect();
         for (name, entry) in &self.choices.given.table {
@@ -71,11 +71,8 @@ fn check_entry(
     }
 
     let key = path.join(".");
-    let below = |prefix: &[String]| {
-        let found = paths.iter().filter(|known| known.starts_with(prefix));
-        found.map(|known| known.join(".")).collect::<Vec<_>>()
-    };
-    let message = match (below(path).first(), entry) {
+    let example = paths.iter().find(|known| known.starts_with(path));
+    let message = match (example, entry) {
         (Some(_), Json::Object(entries)) => {
             for (name, inner) in entries {
                 path.push(name.clone());
@@ -85,12 +82,20 @@ fn check_entry(
             return Ok(());
         }
         (Some(example), _) => format!(
-            "`{key}` needs a value for each process, as in `{example}`; the id `{ANY_ID}` stands for all others"
+            "`{key}` needs a value for each process, as in `{}`; the id `{ANY_ID}` stands for all others",
+            example.join(".")
         ),
-        (None, _) => format!(
-            "`{key}` is not a variable `x \\in S` that a node initializes; those are {}",
-            list(below(&path[..path.len() - 1]))
-        ),
+        (None, _) if is_id => {
+            let siblings = paths.iter().filter(|known| known.starts_with(&path[..2]));
+            let ids = list(siblings.map(|known| &known[2]));
+            let (process, id) = (&path[0], &path[2]);
+            format!("`{process}` has no process `{id}` with these constants; its ids are {ids}")
+        }
+        (None, _) => {
+            let variable = |known: &&[String]| known[..known.len().min(2)].join(".");
+            let variables: BTreeSet<_> = paths.iter().map(variable).collect();
+            format!("`{key}` is not a variable `x \\in S` that a node initializes; those are {}", list(variables))
+        }
     };
     Err(Fault {
         site: Site::Initial(path.clone()),

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use super::Choice;
+use crate::base::error::Abort;
 use crate::deploy::error::{Error, Result};
 use crate::deploy::node::NodeCore;
 use crate::resource::Durable;
@@ -42,7 +43,10 @@ impl NodeCore {
         let Some(wal) = self.opened_wal().filter(has_record) else {
             return Ok(None);
         };
-        let stored = Durable::new(&wal, NAME, Table::new())?;
+
+        // The node keeps the record open, or else it would count as unused state.
+        let open = || Durable::new(&wal, NAME, Table::new()).map_err(Error::from);
+        let stored = self.shared(NAME, open)?;
 
         let earlier = stored.load();
         let is_discarded = self.cluster.settings.discards(NAME);
@@ -72,8 +76,7 @@ impl NodeCore {
         choices
             .made
             .iter()
-            .filter(move |((process, _), _)| process.is_none_or(is_durable))
-            .map(|(_, choice)| choice)
+            .filter(move |choice| choice.process.is_none_or(is_durable))
     }
 }
 
@@ -81,8 +84,11 @@ impl Record {
     /// Appends the record, which thus reaches the disk before any step that depends on it.
     pub(in crate::deploy) async fn store(mut self) -> Result<()> {
         let written = atomically(|section| self.stored.write(section, &(), self.current.clone()));
-        written
-            .await
-            .map_err(|abort| Error::new(format!("cannot log the initial values: {abort:?}")))
+        written.await.map_err(|abort| match abort {
+            Abort::Fatal(error) => Error::from(*error),
+            Abort::Retry | Abort::Conflict => {
+                Error::new("the log does not accept the initial values")
+            }
+        })
     }
 }

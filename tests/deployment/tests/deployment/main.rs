@@ -13,6 +13,7 @@ mod editions;
 mod exits;
 mod frames;
 mod heartbeats;
+mod initial_values;
 mod language;
 mod links;
 mod losses;
