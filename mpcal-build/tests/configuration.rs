@@ -6,6 +6,7 @@ mod contracts;
 mod crashes;
 mod history;
 mod libraries;
+mod links;
 mod meaning;
 mod metamorphic;
 mod mistakes;

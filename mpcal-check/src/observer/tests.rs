@@ -32,6 +32,7 @@ impl Script {
             };
             let body = match &*name {
                 "Replies" | "Broadcast" | "LossyBroadcast" => "x := <<>>;".to_owned(),
+                "Batch" | "LossyBatch" => "x[self] := <<>>;".to_owned(),
                 _ => format!("with (v = x{index}) {{ skip; }};"),
             };
             (name, parameter, body)
@@ -239,6 +240,25 @@ fn a_broadcast_reaches_every_explanation() {
             .access(1, &[], true, to_last(8))
             .access(2, &[], true, to_last(9));
         script.receive(&[9, 7, 8]).expect(EMPTY);
+    }
+}
+
+#[test]
+fn a_batch_of_any_length_appends_its_messages() {
+    for (batch, link) in [
+        ("Batch", "ReliableLink"),
+        ("LossyBatch(ref faults)", "LossyLink(ref faults)"),
+    ] {
+        let messages: Vec<i64> = (1..=100).collect();
+        let sequence = Value::Seq(messages.iter().copied().map(Value::Int).collect());
+        Script::new(
+            INBOXES,
+            &format!("[_] via {batch}"),
+            &format!("[_] via {link}"),
+        )
+        .access(1, &[3], true, sequence)
+        .receive(&messages[..98])
+        .expect(", <<<<99, 100>>>>>>");
     }
 }
 

@@ -88,6 +88,13 @@ pub trait Archetype: Send + 'static {
         &[]
     }
 
+    /// Returns a number that tells the label of `state` from others of the same name, such as a procedure's.
+    #[doc(hidden)]
+    fn label_index_of(state: &Self::State) -> usize {
+        let _ = state;
+        0
+    }
+
     /// Returns the fairness that applies to the archetype's next step when its local state is `state`.
     ///
     /// This is normally `process`, the fairness in the process's declaration. A `+` or `-` modifier on the current

@@ -226,7 +226,8 @@ impl<A: Archetype> Stepper<A> {
             return true;
         }
         self.label = self.archetype.label();
-        self.section.begin(self.label);
+        let index = A::label_index_of(self.archetype.state());
+        self.section.begin_indexed((index, self.label));
         !self.archetype.is_done()
     }
 

@@ -54,6 +54,10 @@ macro_rules! __archetype {
                 &[$($crate::__archetype!(@spelt $function $($label_text)?)),*]
             }
 
+            fn label_index_of(state: &State) -> ::std::primitive::usize {
+                state.label as ::std::primitive::usize
+            }
+
             fn fairness_of(
                 state: &State,
                 process: $crate::generated::Fairness,

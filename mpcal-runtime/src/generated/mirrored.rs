@@ -108,6 +108,10 @@ impl<A: Archetype, T: Data> Archetype for Mirrored<A, T> {
         A::labels()
     }
 
+    fn label_index_of(state: &A::State) -> usize {
+        A::label_index_of(state)
+    }
+
     fn fairness_of(state: &A::State, process: Fairness) -> Fairness {
         A::fairness_of(state, process)
     }

@@ -21,6 +21,9 @@ const SELECTION_PERIOD: u32 = 8;
 /// The index of an alternative, and the number of alternatives.
 type Choice = (usize, usize);
 
+/// The index and the name of a label. A procedure's label may have the same name as its caller's.
+pub(crate) type LabelKey = (usize, &'static str);
+
 /// The state that resolves one archetype's nondeterministic choices (`either` and `with`). It tries the combinations of
 /// choices in round-robin order, so that no combination is starved.
 #[derive(Debug, Default)]
@@ -31,9 +34,9 @@ pub(crate) struct Chooser {
     ///
     /// The second table is for selective rounds, whose trees have another shape. An archetype has few labels with choices,
     /// so a scan costs less than hashing the label.
-    starts: [Vec<(&'static str, Vec<Choice>)>; 2],
+    starts: [Vec<(LabelKey, Vec<Choice>)>; 2],
     /// The label of the current critical section.
-    label: &'static str,
+    label: LabelKey,
     /// `true` during a selective round.
     is_selective: bool,
     /// `true` if a selective round could find a path that the current round cannot.
@@ -41,7 +44,7 @@ pub(crate) struct Chooser {
     /// `true` if the current step is included in `rejection_counts`.
     has_rejected: bool,
     /// For each label, the number of steps that have rejected a first message, modulo [`SELECTION_PERIOD`].
-    rejection_counts: Vec<(&'static str, u32)>,
+    rejection_counts: Vec<(LabelKey, u32)>,
     /// The combination of `either` and `with` choices that the current step tried first. Combinations are tried in a
     /// cycle, so all have been tried once the cycle returns to this one.
     start: Vec<usize>,
@@ -65,7 +68,7 @@ impl Chooser {
     /// Prepares to run the critical section at `label`, by selecting the first combination of `either` and `with`
     /// choices to try. If that combination blocks, the other combinations are tried in turn until one commits.
     #[inline]
-    pub(crate) fn begin(&mut self, label: &'static str) {
+    pub(crate) fn begin(&mut self, label: LabelKey) {
         (self.label, self.is_selective, self.may_select) = (label, false, false);
         self.has_rejected = false;
         self.blocked_count = 0;
@@ -234,20 +237,20 @@ impl Chooser {
         !(self.wrapped && reaches(&self.plan, &self.start))
     }
 
-    /// Records that the current path (combination of choices) committed. The next step at `label` then tries the
+    /// Records that the current path (combination of choices) committed. The next step at its label then tries the
     /// following path first, which makes the choices fair.
     #[inline]
-    pub(crate) fn committed(&mut self, label: &'static str) {
+    pub(crate) fn committed(&mut self) {
         if self.trace.is_empty() || self.is_forced {
             return;
         }
         let starts = &mut self.starts[usize::from(self.is_selective)];
         let at = starts
             .iter()
-            .position(|(known, _)| *known == label)
+            .position(|(known, _)| *known == self.label)
             .unwrap_or(starts.len());
         if at == starts.len() {
-            starts.push((label, Vec::new()));
+            starts.push((self.label, Vec::new()));
         }
 
         let start = &mut starts[at].1;
@@ -320,14 +323,16 @@ fn reaches(path: &[usize], start: &[usize]) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::Chooser;
+    use super::{Chooser, LabelKey};
+
+    const LABEL: LabelKey = (0, "l");
 
     /// Returns every combination of choices that `chooser` tries, in order, for a critical section that always blocks.
     /// Given the choices so far, `shape` returns the number of alternatives of the next choice, or `None` if no choice
     /// follows.
     fn round(chooser: &mut Chooser, shape: impl Fn(&[usize]) -> Option<usize>) -> Vec<Vec<usize>> {
         let mut paths = Vec::new();
-        chooser.begin("l");
+        chooser.begin(LABEL);
         loop {
             let mut path = Vec::new();
             while let Some(count) = shape(&path) {
@@ -356,7 +361,7 @@ mod tests {
         let enabled = [false, true, false, true, false];
         let mut chooser = Chooser::default();
         let mut tried = Vec::new();
-        chooser.begin("l");
+        chooser.begin(LABEL);
         loop {
             tried.push(chooser.choose_enabled(&enabled));
             if !chooser.next_path() {
@@ -372,7 +377,7 @@ mod tests {
     #[test]
     fn skipping_a_branch_tries_every_path_of_the_next_branch() {
         let mut chooser = Chooser::default();
-        chooser.begin("l");
+        chooser.begin(LABEL);
         assert_eq!(
             [chooser.choose_enabled(&[true, true]), chooser.choose(3)],
             [0, 0]
@@ -382,8 +387,8 @@ mod tests {
             [chooser.choose_enabled(&[true, true]), chooser.choose(3)],
             [0, 1]
         );
-        chooser.committed("l");
-        chooser.begin("l");
+        chooser.committed();
+        chooser.begin(LABEL);
         let mut tried = Vec::new();
         loop {
             tried.push([chooser.choose_enabled(&[false, true]), chooser.choose(3)]);
@@ -397,7 +402,7 @@ mod tests {
     #[test]
     fn a_round_starts_after_the_path_that_committed() {
         let mut chooser = Chooser::default();
-        chooser.begin("l");
+        chooser.begin(LABEL);
         for choice in [0, 1] {
             while chooser.trace.len() < 2 {
                 chooser.choose([2, 3][chooser.trace.len()]);
@@ -406,7 +411,7 @@ mod tests {
                 chooser.next_path();
             }
         }
-        chooser.committed("l");
+        chooser.committed();
         let paths = round(&mut chooser, two_by_three);
         assert_eq!(paths, [[0, 2], [1, 0], [1, 1], [1, 2], [0, 0], [0, 1]]);
     }
@@ -417,7 +422,7 @@ mod tests {
         let mut chooser = Chooser::default();
         let mut count = 0;
         for step in 0..100 {
-            chooser.begin("l");
+            chooser.begin(LABEL);
             if chooser.choose(2) == 1 {
                 count += 1;
             } else {
@@ -425,7 +430,7 @@ mod tests {
                     chooser.choose(size);
                 }
             }
-            chooser.committed("l");
+            chooser.committed();
         }
         count
     }
@@ -442,16 +447,28 @@ mod tests {
     }
 
     #[test]
+    fn labels_of_the_same_name_have_their_own_turns() {
+        let mut chooser = Chooser::default();
+        let taken = [0, 1, 0, 1].map(|index| {
+            chooser.begin((index, "l"));
+            let branch = chooser.choose(2);
+            chooser.committed();
+            branch
+        });
+        assert_eq!(taken, [0, 0, 1, 1]);
+    }
+
+    #[test]
     fn a_path_that_stays_enabled_is_taken() {
         // Only the paths (0, 1) and (1, 0) are enabled, and they must be taken in turn.
         let mut chooser = Chooser::default();
         let mut taken = Vec::new();
         for _ in 0..6 {
-            chooser.begin("l");
+            chooser.begin(LABEL);
             loop {
                 let path = [chooser.choose(2), chooser.choose(3)];
                 if path == [0, 1] || path == [1, 0] {
-                    chooser.committed("l");
+                    chooser.committed();
                     taken.push(path);
                     break;
                 }

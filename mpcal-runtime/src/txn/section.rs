@@ -15,7 +15,7 @@ use crate::base::error::{Abort, Error, StepResult};
 use crate::host;
 use crate::step_log::Recorder;
 use crate::txn::cell::Cell;
-use crate::txn::choice::Chooser;
+use crate::txn::choice::{Chooser, LabelKey};
 use crate::txn::explanation::{Explanation, Obstacle};
 use crate::txn::footprint::Footprint;
 use crate::txn::ready_set::ReadySets;
@@ -256,6 +256,12 @@ impl Section {
     /// its `either` and `with` choices in turn.
     #[inline]
     pub(crate) fn begin(&mut self, label: &'static str) {
+        self.begin_indexed((0, label));
+    }
+
+    /// Like [`begin`](Self::begin), for an archetype in which several labels may have one name.
+    #[inline]
+    pub(crate) fn begin_indexed(&mut self, label: LabelKey) {
         self.chooser.begin(label);
         self.ready_sets.begin_step();
         self.watch_set.clear();
@@ -334,7 +340,7 @@ impl Section {
             }
             return Err(abort);
         }
-        self.chooser.committed(label);
+        self.chooser.committed();
         while let Some(observer) = self.on_commit.pop() {
             observer();
         }

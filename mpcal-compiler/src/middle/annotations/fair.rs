@@ -66,9 +66,7 @@ fn unused(model: &Model, annotation: Span, token: Span) -> Diagnostic {
             .help("write `fair process (…) == instance …`")
     } else if model.procedures.iter().any(|it| is_in(&it.body)) {
         warning
-            .because(
-                "the calls of a procedure share their turns, so one call may never get a branch",
-            )
+            .because("this `either` is in a procedure")
             .help("move the `either` to the archetype, or to a macro")
     } else {
         warning

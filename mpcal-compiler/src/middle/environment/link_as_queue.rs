@@ -18,15 +18,13 @@ use crate::ir::resolved::{
 use crate::ir::standard::Kind;
 
 /// The common operators whose results are numbers or Booleans.
-const SCALAR_OPERATORS: [Op; 12] = [
+const SCALAR_OPERATORS: [Op; 10] = [
     Op::Plus,
     Op::Minus,
     Op::Negate,
     Op::Times,
     Op::Div,
     Op::Mod,
-    Op::Len,
-    Op::Cardinality,
     Op::Not,
     Op::Equal,
     Op::True,
@@ -107,16 +105,23 @@ pub(crate) fn warn_links_as_queues(
         }
     }
 
-    let mut visit = |e: &Expr| {
-        for (operand, usage) in flow.collection_operands(e, &mut Vec::new()) {
-            let read = flow.read_behind(operand).map(|(read, _)| read);
-            if let Some(read) = read.filter(|read| !flow.may_receive(*read, usage.0)) {
-                report(read, usage);
-            }
-        }
-    };
+    let mut uses = Vec::new();
     for section in normal.sections() {
-        section.block.each_expr(&mut |e| e.each(&mut visit));
+        section.block.each_expr(&mut |e| {
+            e.each(&mut |e| uses.extend(flow.collection_operands(e, &mut Vec::new())));
+        });
+        section.block.each_step(&mut |step| {
+            if let Step::Pick { set, .. } = step {
+                uses.push((set, (Collection::Set, Purpose::Inspect)));
+            }
+        });
+    }
+
+    for (operand, usage) in uses {
+        let read = flow.read_behind(operand).map(|(read, _)| read);
+        if let Some(read) = read.filter(|read| !flow.may_receive(*read, usage.0)) {
+            report(read, usage);
+        }
     }
 }
 
@@ -321,7 +326,14 @@ impl<'m> Flow<'m> {
             ExprKind::Set(_) | ExprKind::Filter(..) | ExprKind::Map(..) => {
                 collection == Collection::Set
             }
-            ExprKind::Builtin(operator, _) => !SCALAR_OPERATORS.contains(&operator.id),
+            // A changed collection exists only if the original does.
+            ExprKind::Builtin(operator, _) => match builtin_operands(e).first() {
+                Some((original, (_, Purpose::Add | Purpose::Remove))) => {
+                    self.may_be(original, collection, seen)
+                }
+                Some((_, (_, Purpose::Inspect))) => operator.id == Op::Head,
+                None => !SCALAR_OPERATORS.contains(&operator.id),
+            },
             ExprKind::Except(whole, _) => self.may_be(whole, collection, seen),
             ExprKind::If(_, then, otherwise) => {
                 self.may_be(then, collection, seen) || self.may_be(otherwise, collection, seen)

@@ -111,6 +111,10 @@ impl<A: Archetype> Archetype for DurableLocals<A> {
         A::labels()
     }
 
+    fn label_index_of(state: &A::State) -> usize {
+        A::label_index_of(state)
+    }
+
     fn fairness_of(state: &A::State, process: Fairness) -> Fairness {
         A::fairness_of(state, process)
     }
