@@ -8,6 +8,7 @@ mod history;
 mod libraries;
 mod links;
 mod meaning;
+mod message_sets;
 mod metamorphic;
 mod mistakes;
 mod project;

@@ -208,6 +208,9 @@ impl Monitor {
             budget.set(&mut state, Value::Int(1));
             assumed.insert(*budget);
         }
+
+        // Every message of a set arrives in the end, so a stale view is no reason to wait.
+        program.complete_views(&mut state.globals, &state.processes[process]);
         state.globals.extend_from_slice(&self.added_globals);
 
         let mut accessed = BTreeSet::new();

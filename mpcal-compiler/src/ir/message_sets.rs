@@ -3,9 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::patterns::builtin;
-use super::resolved::{
-    Argument, Expr, ExprKind, MappingMacroId, Model, Process, Stmt, StmtKind, VariableId,
-};
+use super::resolved::referents::{Referent, Referents};
+use super::resolved::{Argument, Expr, ExprKind, MappingMacroId, Model, Process, VariableId};
 use super::standard::Kind;
 use crate::base::operators::Op;
 
@@ -13,7 +12,6 @@ use crate::base::operators::Op;
 #[derive(Clone, Copy)]
 pub(crate) struct SetUse<'m> {
     pub(crate) process: &'m Process,
-    pub(crate) parameter: VariableId,
     pub(crate) argument: &'m Argument,
     pub(crate) mapping: MappingMacroId,
 }
@@ -40,13 +38,10 @@ impl Model {
     pub(crate) fn set_uses(&self) -> Vec<SetUse<'_>> {
         let mut uses = Vec::new();
         for process in &self.processes {
-            let parameters = &self.archetypes[process.archetype.index()].parameters;
-            let passed = parameters.iter().zip(&process.arguments);
-            for ((&parameter, argument), mapping) in passed.zip(&process.mappings) {
+            for (argument, mapping) in process.arguments.iter().zip(&process.mappings) {
                 let mapping = mapping.filter(|id| self.views_of(*id).is_some());
                 uses.extend(mapping.map(|mapping| SetUse {
                     process,
-                    parameter,
                     argument,
                     mapping,
                 }));
@@ -57,51 +52,16 @@ impl Model {
 
     /// Returns the parameters of archetypes and procedures that may stand for a set of messages.
     pub(crate) fn set_parameters(&self) -> BTreeSet<VariableId> {
-        self.with_callees(self.set_uses().iter().map(|used| used.parameter))
+        let referents = Referents::new(self);
+        let ids = (0..self.variables.len() as u32).map(VariableId);
+        ids.filter(|id| referents.of(*id).any(|referent| self.is_set(referent)))
+            .collect()
     }
 
-    /// Returns `parameters`, and the parameters of procedures to which any chain of calls passes them.
-    pub(crate) fn with_callees(
-        &self,
-        parameters: impl IntoIterator<Item = VariableId>,
-    ) -> BTreeSet<VariableId> {
-        let mut pending: Vec<_> = parameters.into_iter().collect();
-        let mut found = BTreeSet::new();
-        while let Some(parameter) = pending.pop() {
-            if !found.insert(parameter) {
-                continue;
-            }
-            self.each_passed(&mut |_, callee, argument| {
-                let is_passed = matches!(argument, Argument::Ref(id, ..) if *id == parameter);
-                pending.extend(is_passed.then_some(callee));
-            });
-        }
-        found
-    }
-
-    /// Calls `visit` with each `call` statement, each parameter of its procedure, and the argument for it.
-    pub(crate) fn each_passed(&self, visit: &mut dyn FnMut(&Stmt, VariableId, &Argument)) {
-        self.each_statement(&mut |statement| {
-            if let StmtKind::Call(procedure, arguments) = &statement.kind {
-                let parameters = &self.procedures[procedure.index()].parameters;
-                for (parameter, argument) in parameters.iter().zip(arguments) {
-                    visit(statement, *parameter, argument);
-                }
-            }
-        });
-    }
-
-    /// Calls `visit` on each statement of the archetypes and procedures, at any depth.
-    pub(crate) fn each_statement(&self, visit: &mut dyn FnMut(&Stmt)) {
-        let archetypes = self.archetypes.iter().map(|archetype| &archetype.body[..]);
-        let procedures = self.procedures.iter().map(|procedure| &procedure.body[..]);
-        let mut pending: Vec<_> = archetypes.chain(procedures).collect();
-        while let Some(list) = pending.pop() {
-            for statement in list {
-                visit(statement);
-                pending.extend(statement.nested_lists());
-            }
-        }
+    /// Returns `true` if `referent` is mapped via `MessageSet`.
+    pub(crate) fn is_set(&self, referent: Referent) -> bool {
+        let mapping = referent.mapping();
+        mapping.is_some_and(|id| self.views_of(id).is_some())
     }
 }
 

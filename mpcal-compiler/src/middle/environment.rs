@@ -33,6 +33,7 @@ mod slice;
 mod split;
 mod unacknowledged;
 mod unbounded;
+mod views;
 
 pub(crate) use fair_branches::{mark_fair_branches, paths_through};
 pub(crate) use link_as_queue::warn_links_as_queues;
@@ -83,6 +84,7 @@ pub(crate) fn add_steps(
     };
     if has_faults && !scenario.has_endless_faults {
         faults::guard_faults(&mut builder);
+        views::forget_at_exit(&mut builder, &mut bodies);
     }
 
     let departable = departures::declare(&mut builder, &bodies);

@@ -771,6 +771,10 @@ impl<'r> EvalContext<'r> {
         {
             return Ok(());
         }
+        let set = self.program.set_variables(target.variable, mapping);
+        if let (Some(set), true) = (set, self.replay.is_some()) {
+            return Ok(self.replay_send(set, &value)?);
+        }
         let body = &self.program.normal.mapping_macros[mapping.index()].write;
         match self.mapping(target.variable, indices.clone(), Some(value), body)? {
             Some(stored) => Ok(self.assign(span, target.variable, &indices, stored?)?),

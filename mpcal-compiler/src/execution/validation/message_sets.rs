@@ -10,7 +10,7 @@ use super::step_matching::StepMatcher;
 use crate::base::source::Span;
 use crate::execution::interpreter::context::EvalContext;
 use crate::execution::interpreter::fault::Eval;
-use crate::execution::interpreter::program::Program;
+use crate::execution::interpreter::program::{Process, Program};
 use crate::execution::interpreter::section::PathStop;
 use crate::ir::production;
 use crate::ir::resolved::{MappingMacroId, VariableId};
@@ -45,6 +45,21 @@ impl Program {
         let uses = self.model.set_uses();
         uses.iter().any(|used| used.global() == global)
     }
+
+    /// Gives `process` a view of each of its sets in which no message is missing, and removes all other views.
+    #[doc(hidden)]
+    pub fn complete_views(&self, globals: &mut [Value], process: &Process) {
+        let instance = &self.model.processes[process.declaration];
+        let uses = self.model.set_uses().into_iter();
+        for used in uses.filter(|used| std::ptr::eq(used.process, instance)) {
+            let [messages, views] = [used.global(), self.model.views_of(used.mapping)]
+                .map(|variable| self.global_index(variable?));
+            if let Some((messages, views)) = messages.zip(views) {
+                let view = (process.id.clone(), globals[messages].clone());
+                globals[views] = Value::function([view].into_iter().collect());
+            }
+        }
+    }
 }
 
 fn messages_in(value: &Value) -> Eval<&Set<Value>> {
@@ -68,8 +83,8 @@ pub(super) fn messages_after(before: &Value, is_write: bool, accessed: &Value) -
 }
 
 impl EvalContext<'_> {
-    /// Applies a logged send of `sent` to the variables of `set`.
-    pub(super) fn replay_send(&mut self, set: SetVariables, sent: &Value) -> Eval<()> {
+    /// Applies a send of `sent` to the variables of `set`.
+    pub(crate) fn replay_send(&mut self, set: SetVariables, sent: &Value) -> Eval<()> {
         let sent = messages_in(sent)?;
         let all = self.all_messages(set)?.union(sent);
         self.assign(Span::default(), set.messages, &[], Value::Set(all))?;

@@ -2,12 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use super::bodies;
 use super::standard_mapping::{check_budget, wrong_initial, Contents};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
+use crate::front::resolve::each_inside;
 use crate::ir::message_sets::{is_send, SetUse};
 use crate::ir::production;
-use crate::ir::resolved::{Argument, Initial, Model, StmtKind, Target, VariableId};
+use crate::ir::resolved::referents::Referents;
+use crate::ir::resolved::{Argument, Initial, Model, Stmt, StmtKind, Target, VariableId};
 
 pub(super) fn check(model: &Model, out: &mut Diagnostics) {
     let uses = model.set_uses();
@@ -111,38 +114,27 @@ fn check_views(model: &Model, used: &SetUse<'_>, all: &[SetUse<'_>], out: &mut D
 
 /// Reports each parameter that stands for a set of messages in only some instances or calls.
 fn check_arguments(model: &Model, sets: &BTreeSet<VariableId>, out: &mut Diagnostics) {
-    let mut report = |span: Span, parameter: VariableId| {
-        let parameter = model.variable(parameter);
+    let referents = Referents::new(model);
+    for &id in sets {
+        if referents.of(id).all(|referent| model.is_set(referent)) {
+            continue;
+        }
+
+        let parameter = model.variable(id);
         let message = format!(
-            "`{}` is mapped via `MessageSet` elsewhere, but not here",
+            "only some arguments of `{}` are mapped via `MessageSet`",
             parameter.name
         );
         out.push(
-            error(span, message)
+            error(parameter.span, message)
                 .because("an assignment to this parameter is compiled as a send")
-                .and(parameter.span, "the parameter is declared here")
-                .help("map its argument via `MessageSet` here too"),
+                .help("pass a `MessageSet` in every instance and call"),
         );
-    };
-
-    for process in &model.processes {
-        let parameters = &model.archetypes[process.archetype.index()].parameters;
-        for (parameter, mapping) in parameters.iter().zip(&process.mappings) {
-            if sets.contains(parameter) && mapping.and_then(|id| model.views_of(id)).is_none() {
-                report(process.span, *parameter);
-            }
-        }
     }
-    model.each_passed(&mut |call, parameter, argument| {
-        let is_set = matches!(argument, Argument::Ref(passed, ..) if sets.contains(passed));
-        if sets.contains(&parameter) && !is_set {
-            report(call.span, parameter);
-        }
-    });
 }
 
 fn check_assignments(model: &Model, sets: &BTreeSet<VariableId>, out: &mut Diagnostics) {
-    model.each_statement(&mut |statement| {
+    let mut check_statement = |statement: &Stmt| {
         let StmtKind::Assign(assignments) = &statement.kind else {
             return;
         };
@@ -165,5 +157,8 @@ fn check_assignments(model: &Model, sets: &BTreeSet<VariableId>, out: &mut Diagn
                     )),
             );
         }
-    });
+    };
+    for (body, ..) in bodies(model) {
+        each_inside(body, &mut check_statement);
+    }
 }

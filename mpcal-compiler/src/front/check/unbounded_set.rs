@@ -8,6 +8,7 @@ use std::collections::{BTreeSet, HashSet};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::ir::alpha_rename::free::{free_names, FreeName};
 use crate::ir::normal::{Normal, Section, Step};
+use crate::ir::resolved::referents::Referents;
 use crate::ir::resolved::{BoundId, Expr, Model, VariableId};
 use crate::ir::storage::termination::endless_sections;
 use crate::ir::storage::{ParameterStorage, ProcessStorage};
@@ -23,7 +24,10 @@ pub(crate) fn warn_unbounded_sets(model: &Model, normal: &Normal, out: &mut Diag
         }
 
         let storage = ProcessStorage::new(model, normal, used.process);
-        let parameters = model.with_callees([used.parameter]);
+        let referents = Referents::new(model);
+        let mut parameters = model.set_parameters();
+        parameters.retain(|id| referents.of(*id).any(|it| it.global() == Some(global)));
+
         let sections = endless_sections(normal, &storage);
         let mut sends = sections
             .into_iter()

@@ -160,7 +160,7 @@ impl Lint<'_> {
         );
     }
 
-    /// Reports a reliable link of a process that recovers, unless `link-across-crash` does.
+    /// Reports a reliable link or a set of messages of a process that recovers, unless `link-across-crash` does.
     fn check_link(&self, parameter: &ParameterStorage<'_>, out: &mut Diagnostics) {
         let Some(mapping) = parameter
             .mapping

@@ -6,11 +6,11 @@ use std::collections::BTreeSet;
 
 use super::builder::Builder;
 use super::resources::Resources;
+use super::views;
 use crate::base::operators::Op;
 use crate::ir::environment::Marker;
 use crate::ir::normal::{Block, Step};
-use crate::ir::patterns::builtin;
-use crate::ir::resolved::{Expr, ExprKind, MappingMacroId, Model, VariableId};
+use crate::ir::resolved::{ExprKind, MappingMacroId, Model, VariableId};
 
 /// Returns the mapping macros whose faults may be the only way for `block` to make progress.
 pub(super) fn forcible(
@@ -52,9 +52,7 @@ pub(super) fn guard_faults(builder: &mut Builder<'_>) {
         insert_guards(builder, flag, &mut body.read);
         insert_guards(builder, flag, &mut body.write);
         if builder.model.views_of(*id).is_some() {
-            for step in body.read.iter_mut().chain(&mut body.write) {
-                step.each_expr_mut(&mut |e| guard_budget_tests(builder, flag, e));
-            }
+            views::end_with_faults(builder, flag, body);
         }
 
         let mapping = &mut builder.macros[id.index()];
@@ -76,19 +74,6 @@ fn insert_guards(builder: &mut Builder<'_>, flag: VariableId, steps: &mut Vec<St
             .into_iter()
             .for_each(|inner| insert_guards(builder, flag, inner));
         steps.push(step);
-    }
-}
-
-/// Makes each `budget > 0` of a `MessageSet` false once the faults have ended, so that the macro keeps no views.
-fn guard_budget_tests(builder: &mut Builder<'_>, flag: VariableId, e: &mut Expr) {
-    e.each_child_mut(&mut |child| guard_budget_tests(builder, flag, child));
-
-    // The set's initial value, which the macro contains, may have comparisons too.
-    let is_in_macro = e.span == builder.span;
-    if is_in_macro && matches!(builtin(e), Some((Op::Greater, _))) {
-        let is_set = builder.expr(ExprKind::Variable(flag));
-        let is_unset = builder.apply(Op::Not, vec![is_set]);
-        *e = builder.expr(ExprKind::And(vec![e.clone(), is_unset]));
     }
 }
 
@@ -133,18 +118,7 @@ pub(super) fn end_step(
         steps.push(Step::Await(any));
     }
 
-    // Without faults, every read of a `MessageSet` yields all messages, so its views would only duplicate states too.
-    let model = &*builder.model;
-    let uses = model.set_uses();
-    let views: BTreeSet<_> = uses
-        .iter()
-        .filter_map(|used| model.views_of(used.mapping))
-        .collect();
-    for variable in views {
-        let empty = builder.expr(ExprKind::Tuple(Vec::new()));
-        steps.push(builder.assign(variable, empty));
-    }
-
+    steps.extend(views::forget_all(builder));
     let value = builder.expr(ExprKind::Bool(true));
     steps.push(builder.assign(flag, value));
     Some(steps)

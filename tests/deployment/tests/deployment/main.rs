@@ -20,6 +20,7 @@ mod losses;
 mod lost_data;
 mod lost_disks;
 mod macro_arguments;
+mod message_sets;
 #[cfg(unix)]
 mod monitoring;
 mod network;
