@@ -330,14 +330,7 @@ impl Config {
                     .map_err(|e| Error::file(&beside, &e))?
             }
         };
-        let reader = |module: &str| self.read_module(module, path.parent(), inputs);
-        Ok(
-            Compilation::with_reader(model, &reader, self.options(configuration))
-                .with_scenario(self.scenario.clone())
-                .with_deployment(self.deployment)
-                .with_rust_attributes(self.attributes.clone())
-                .with_specialized_operators(self.specialize_operators),
-        )
+        Ok(self.start(model, configuration, path.parent(), inputs))
     }
 
     /// Starts a compilation of a model whose source text is already in memory. The TLA+ modules that the model uses are
@@ -348,13 +341,33 @@ impl Config {
         directory: Option<&Path>,
         inputs: &Inputs,
     ) -> Result<Compilation, Error> {
-        let options = self.options(self.named_configuration(inputs)?);
+        Ok(self.start(model, self.named_configuration(inputs)?, directory, inputs))
+    }
+
+    /// Starts a compilation of a model and a configuration that are both in memory.
+    #[cfg(feature = "cli")]
+    pub(crate) fn compilation_in(
+        &self,
+        model: Source,
+        configuration: Option<Source>,
+        directory: Option<&Path>,
+    ) -> Compilation {
+        self.start(model, configuration, directory, &Inputs::default())
+    }
+
+    fn start(
+        &self,
+        model: Source,
+        configuration: Option<Source>,
+        directory: Option<&Path>,
+        inputs: &Inputs,
+    ) -> Compilation {
         let reader = |module: &str| self.read_module(module, directory, inputs);
-        Ok(Compilation::with_reader(model, &reader, options)
+        Compilation::with_reader(model, &reader, self.options(configuration))
             .with_scenario(self.scenario.clone())
             .with_deployment(self.deployment)
             .with_rust_attributes(self.attributes.clone())
-            .with_specialized_operators(self.specialize_operators))
+            .with_specialized_operators(self.specialize_operators)
     }
 
     /// Reads the TLC configuration that was set with [`configuration`](Self::configuration), if any.

@@ -17,6 +17,7 @@ mod compiled;
 mod convert;
 mod crashes;
 mod diff;
+mod distribute;
 mod explain;
 mod explain_trace;
 #[cfg(feature = "explore")]

@@ -51,6 +51,8 @@ pub use ir::scenario::Scenario;
 pub use middle::recorded;
 pub use syntax::{has_plain_algorithm, mentions_mpcal_block, syntax_diagnostics};
 pub use tools::convert::convert;
+#[doc(hidden)]
+pub use tools::distribute::{distribute, Distribution, GeneratedModule, Original};
 pub use tools::format::format;
 pub use tools::violation::violation_note;
 pub use tools::{counterexample, names};

@@ -1,18 +1,19 @@
-//! `mpcal-build convert`: rewrites the PlusCal algorithm of each file as an MPCal block.
+//! `mpcal-build convert`: rewrites the PlusCal algorithm of each file as an MPCal block, or distributes it.
 
 use std::path::PathBuf;
 
 use mpcal_compiler::convert;
 
+use super::distribute::Request;
 use super::files::{for_each, rewrite_module, UpdateMode};
 use super::{Exit, MessageFormat};
 use crate::Config;
 
-/// Rewrite a PlusCal algorithm as an MPCal block, in place.
+/// Convert a PlusCal algorithm to an MPCal block, or to a model that runs on several nodes.
 ///
-/// This is the first step from an algorithm to archetypes. The algorithm may be in C-syntax or P-syntax. The block keeps
-/// its comments, has the labels that `pcal.trans` would add, and is followed by the markers that `pluscal` needs. If the
-/// block would differ from the algorithm, the file is not changed.
+/// The algorithm may be in C-syntax or P-syntax. By default it is rewritten in place, and only its syntax changes. The block
+/// keeps its comments, has the labels that `pcal.trans` would add, and is followed by the markers that `pluscal` needs. If
+/// the block would differ from the algorithm, the file is not changed.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:
@@ -20,7 +21,11 @@ Examples:
   mpcal-build convert Euclid.tla
 
   # Print the converted file without changing it
-  mpcal-build convert --stdout Euclid.tla")]
+  mpcal-build convert --stdout Euclid.tla
+
+  # Write RingNodes.tla, which runs as a cluster, and check that it refines Ring.tla
+  mpcal-build convert --distribute Ring.tla
+  mpcal-build verify RingRefinement.tla")]
 pub(super) struct Convert {
     /// The modules to convert.
     #[arg(required = true)]
@@ -28,10 +33,45 @@ pub(super) struct Convert {
     /// Print the whole new file to standard output instead of writing it.
     #[arg(long)]
     stdout: bool,
+    /// Write a model with archetypes and standard links beside the original, which stays unchanged.
+    ///
+    /// For `M.tla`, this writes `MNodes.tla` and the check `MRefinement.tla`, each with a configuration. The file may also
+    /// be a module such as `MC.tla`, which gives values to the algorithm's constants. Each expression that no node can
+    /// evaluate gets the warning `shared-state`.
+    #[arg(long)]
+    distribute: bool,
+    /// Name the distributed model `NAME` instead of `MNodes`.
+    #[arg(long, value_name = "NAME", requires = "distribute", value_parser = module_name)]
+    module: Option<String>,
+    /// Overwrite the files of an earlier conversion.
+    #[arg(long, requires = "distribute")]
+    force: bool,
+}
+
+fn module_name(text: &str) -> Result<String, &'static str> {
+    let is_word = text
+        .chars()
+        .all(|it| it.is_ascii_alphanumeric() || it == '_');
+    if is_word && text.contains(|it: char| it.is_ascii_alphabetic()) {
+        Ok(text.to_owned())
+    } else {
+        Err("a module's name has only letters, digits and `_`, and at least one letter")
+    }
 }
 
 impl Convert {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
+        if self.distribute {
+            let request = Request {
+                config,
+                format,
+                module: self.module.as_deref(),
+                prints_model: self.stdout,
+                may_overwrite: self.force,
+            };
+            return for_each(&self.files, |file| request.convert(file));
+        }
+
         let mode = if self.stdout {
             UpdateMode::Show
         } else {

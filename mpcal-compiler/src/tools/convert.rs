@@ -44,12 +44,14 @@ pub fn convert(source: &Source) -> Result<String, Vec<Diagnostic>> {
     with_stack(|| {
         let mut out = Diagnostics::default();
         converted(source, &mut out)
+            .map(|(new, block, dialect)| with_markers(&new, block, dialect))
             .filter(|_| !out.has_errors())
             .ok_or_else(|| out.sorted())
     })
 }
 
-fn converted(source: &Source, out: &mut Diagnostics) -> Option<String> {
+/// Returns the file with an MPCal block but without markers, the span of that block, and the syntax of the algorithm.
+pub(super) fn converted(source: &Source, out: &mut Diagnostics) -> Option<(Source, Span, Dialect)> {
     syntax::parse(source, out);
     let header = header::find(source).filter(|_| !out.has_errors())?;
     let refuse = |message: &str, help: &str, out: &mut Diagnostics| {
@@ -152,7 +154,7 @@ fn converted(source: &Source, out: &mut Diagnostics) -> Option<String> {
             out,
         );
     }
-    Some(with_markers(&new, parsed.span, header.dialect))
+    Some((new, parsed.span, header.dialect))
 }
 
 /// Returns `block` with its macros expanded and its labels added, or `None` if an error was reported.
@@ -267,7 +269,7 @@ fn edited(
 }
 
 /// Returns the text of `source` with the markers for the PlusCal translation after `block`, unless it has them already.
-fn with_markers(source: &Source, block: Span, original: Dialect) -> String {
+pub(super) fn with_markers(source: &Source, block: Span, original: Dialect) -> String {
     if has_markers(source, PLUSCAL) {
         return source.text.clone();
     }

@@ -19,7 +19,8 @@ use crate::front::modules::{overrides, Input, Resolver, Site};
 use crate::ir::resolved::{Expr, ExprKind, OperatorId};
 use crate::ir::translated::{ItemKind, TranslatedItem};
 use crate::syntax::ast::{self, Initial, StmtKind};
-use crate::syntax::{label, File};
+use crate::syntax::region::{find_region, TLA};
+use crate::syntax::{has_plain_algorithm, label, File};
 
 /// Checks the definitions of a model's module, and the statements of its block.
 pub(crate) fn warn_renamed_in_model(
@@ -200,12 +201,30 @@ fn check(
         items,
         flow: Flow::new(program, &formulas, &replacements, &is_translated),
     };
+    let mut found = Diagnostics::default();
     for body in &lint.flow.bodies {
         let mut uses = Uses::default();
         lint.collect(body, false, &mut uses);
-        lint.check_names(&uses.names, out);
-        lint.check_strings(&uses.strings, out);
+        lint.check_names(&uses.names, &mut found);
+        lint.check_strings(&uses.strings, &mut found);
     }
+    for warning in found.sorted() {
+        if !is_in_other_translation(sources, warning.primary.span) {
+            out.push(warning);
+        }
+    }
+}
+
+/// Returns `true` if `span` lies in the translation of an algorithm, or names a module with one after `INSTANCE`. Such a
+/// module, as the original in a refinement check, has renamed its own copies in the same way.
+fn is_in_other_translation(sources: &Sources, span: Span) -> bool {
+    let file = sources.file(span);
+    let is_translated =
+        find_region(file, TLA).is_some_and(|region| region.contains(&file.range(span).start));
+
+    let file_name = format!("{}.tla", sources.slice(span));
+    let mut instantiated = sources.files().filter(|file| file.file_name() == file_name);
+    is_translated || instantiated.any(has_plain_algorithm)
 }
 
 fn use_of(entity: EntityId, span: Span) -> Expr {

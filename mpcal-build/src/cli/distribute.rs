@@ -1,0 +1,232 @@
+//! `mpcal-build convert --distribute`: writes a model that runs on several nodes, and its refinement check.
+//!
+//! The model is compiled in memory first, so that a refusal leaves no file behind.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use mpcal_compiler::diagnostic::Severity;
+use mpcal_compiler::eval::Survey;
+use mpcal_compiler::{
+    distribute, has_plain_algorithm, Compilation, Distribution, GeneratedModule, Original, Source,
+    Sources,
+};
+
+use super::files::{self, directory};
+use super::{report, Exit, MessageFormat};
+use crate::Config;
+
+/// The options of one conversion.
+pub(super) struct Request<'r> {
+    pub(super) config: &'r Config,
+    pub(super) format: MessageFormat,
+    /// The name of the new model, if it is not the default.
+    pub(super) module: Option<&'r str>,
+    pub(super) prints_model: bool,
+    pub(super) may_overwrite: bool,
+}
+
+impl Request<'_> {
+    pub(super) fn convert(&self, path: &Path) -> Result<(), Exit> {
+        let Self { config, format, .. } = *self;
+        let unreadable = |error| report::file_error(format, &error);
+        let root = config.source(path).map_err(unreadable)?;
+        let configuration = config.configuration_of(path).map_err(unreadable)?;
+
+        // The file may be a wrapper, in which case the compilation finds the module with the algorithm.
+        let found = config
+            .clone()
+            .may_extend(true)
+            .compilation(path)
+            .map_err(unreadable)?;
+        if !has_plain_algorithm(found.sources().model()) && found.has_errors() {
+            report::show(found.sources(), &found.diagnostics(), format);
+            return Err(Exit::Failure);
+        }
+        let algorithm_path = PathBuf::from(&found.sources().model().path);
+        let sources = Sources::new(config.source(&algorithm_path).map_err(unreadable)?);
+        let original = Original {
+            algorithm: sources.model(),
+            wrapper: Some(&root).filter(|root| root.path != sources.model().path),
+            configuration: configuration.as_ref(),
+        };
+
+        let mut distribution = distribute(original, self.module).map_err(|problems| {
+            report::show(&sources, &problems, format);
+            Exit::Failure
+        })?;
+        let warnings = report::apply_deny(config, std::mem::take(&mut distribution.warnings));
+        report::show(&sources, &warnings, format);
+        if warnings.iter().any(|it| it.severity == Severity::Error) {
+            return Err(Exit::Failure);
+        }
+
+        // The refinement check finds the original, and both find their modules, in their own directory.
+        let place = |name: &str| algorithm_path.with_file_name(format!("{name}.tla"));
+        let model_path = place(&distribution.model.name);
+        let model = self.translate(&mut distribution.model, &model_path, true)?;
+        if self.prints_model {
+            return files::print(&distribution.model.text, format);
+        }
+        if let Some(copy) = &mut distribution.original {
+            copy.configuration
+                .clone_from(&distribution.model.configuration);
+            self.translate(copy, &place(&copy.name), false)?;
+            copy.configuration = None;
+        }
+
+        let modules = [&distribution.model, &distribution.refinement]
+            .into_iter()
+            .chain(&distribution.original);
+        let mut outputs = Vec::new();
+        for module in modules {
+            let path = place(&module.name);
+            outputs.extend(
+                module
+                    .configuration
+                    .as_deref()
+                    .map(|text| (path.with_extension("cfg"), text)),
+            );
+            outputs.push((path, &*module.text));
+        }
+        self.write(&outputs, [path, &algorithm_path])?;
+
+        let refinement_path = place(&distribution.refinement.name);
+        self.conclude(
+            &distribution,
+            &model,
+            !warnings.is_empty(),
+            [&model_path, &refinement_path],
+        );
+        Ok(())
+    }
+
+    /// Adds the TLA+ translation to `module`. With `is_deployed`, it must also pass the checks of `check`.
+    fn translate(
+        &self,
+        module: &mut GeneratedModule,
+        path: &Path,
+        is_deployed: bool,
+    ) -> Result<Compilation, Exit> {
+        let source = |path: &Path, text: &str| Source::new(path.display().to_string(), text);
+        let configuration = module
+            .configuration
+            .as_deref()
+            .map(|text| source(&path.with_extension("cfg"), text));
+        let compilation = self.config.compilation_in(
+            source(path, &module.text),
+            configuration,
+            Some(directory(path)),
+        );
+
+        let translated = compilation.rewritten_tla().map(str::to_owned);
+        let compiles = !is_deployed || compilation.rust_for_nodes().is_some();
+        if is_deployed {
+            compilation.check_contracts();
+        }
+        match translated.filter(|_| compiles && !compilation.has_errors()) {
+            Some(text) => module.text = text,
+            None => {
+                let mut errors = compilation.diagnostics();
+                errors.retain(|it| it.severity == Severity::Error);
+                report::show(compilation.sources(), &errors, self.format);
+
+                let help = "remove the cause from the original, and convert it again";
+                report::error(
+                    self.format,
+                    None,
+                    "the converted model has the errors above, so no file was written",
+                    Some(help),
+                );
+                return Err(Exit::Failure);
+            }
+        }
+        Ok(compilation)
+    }
+
+    /// Writes all files, or none if one would replace an input or, without `--force`, any other file.
+    fn write(&self, outputs: &[(PathBuf, &str)], inputs: [&Path; 2]) -> Result<(), Exit> {
+        for (path, _) in outputs {
+            let is_input = inputs
+                .iter()
+                .any(|input| same_file::is_same_file(input, path).unwrap_or(false));
+            if is_input {
+                let help = "give the new model another name with `--module`";
+                return Err(report::error(
+                    self.format,
+                    Some(path),
+                    "the refinement check needs the original",
+                    Some(help),
+                ));
+            }
+            if !self.may_overwrite && path.exists() {
+                let help = "pass `--force` to overwrite it, or name the new model with `--module`";
+                return Err(report::error(
+                    self.format,
+                    Some(path),
+                    "the file exists, so nothing was written",
+                    Some(help),
+                ));
+            }
+        }
+        outputs
+            .iter()
+            .try_for_each(|(path, text)| files::write(path, text, self.format))
+    }
+
+    /// Prints what has become of each variable, and the next steps.
+    fn conclude(
+        &self,
+        distribution: &Distribution,
+        model: &Compilation,
+        has_obstacles: bool,
+        paths: [&Path; 2],
+    ) {
+        let note = |text: &str| report::note(self.format, text);
+        distribution.summary.iter().for_each(|line| note(line));
+
+        let [model_path, refinement_path] = paths.map(Path::display);
+        if !distribution.unset_constants.is_empty() {
+            note(&format!(
+                "the original has no configuration, so give values to {} in both new ones",
+                distribution.unset_constants.join(", ")
+            ));
+        } else if let Ok(survey) = Survey::of(model) {
+            // The converter has compared indices as text. With the constants' values, this is what a node will find.
+            let shared = shared_variables(&survey);
+            if !shared.is_empty() && !has_obstacles {
+                note(&format!("with these constants, several processes use the same part of {shared}, so they stay on one node"));
+            }
+        }
+
+        let warning_count = model.diagnostics().len();
+        if warning_count > 0 {
+            let plural = if warning_count == 1 { "" } else { "s" };
+            note(&format!(
+                "`mpcal-build check {model_path}` has {warning_count} warning{plural}"
+            ));
+        }
+        note(&format!("wrote {model_path}; it is not yet known to refine the original: run `mpcal-build verify {refinement_path}`"));
+    }
+}
+
+/// Returns the variables of which one process writes a part that another uses, as text.
+fn shared_variables(survey: &Survey) -> String {
+    let mut claims: Vec<_> = survey.claims.iter().collect();
+    claims.sort_by_key(|claim| &claim.variable);
+
+    let mut shared = BTreeSet::new();
+    for claims in claims.chunk_by(|one, other| one.variable == other.variable) {
+        for written in claims.iter().filter(|claim| claim.is_written) {
+            let mut others = claims
+                .iter()
+                .filter(|other| other.process != written.process);
+            if others.any(|other| {
+                other.key.is_none() || written.key.is_none() || other.key == written.key
+            }) {
+                shared.insert(format!("`{}`", written.variable));
+            }
+        }
+    }
+    shared.into_iter().collect::<Vec<_>>().join(" and ")
+}

@@ -1,0 +1,278 @@
+//! Inlining of macros and operators, and the text of an expression that moves out of its definition.
+//!
+//! The converter keeps the author's macros and operators where it can. It inlines one only if its calls need different
+//! edits, or if an edit would have to be made inside an operator.
+
+use super::algorithm::{all_statements, contains, Algorithm};
+use super::declarations::with_comments;
+use super::edits::{text, Edits, Text};
+use super::node::{Meaning, Node, Place, Resolver, Segment};
+use crate::base::source::Span;
+use crate::base::symbol::Symbol;
+use crate::syntax::ast::{Macro, StmtKind};
+use crate::syntax::label::bodies;
+use crate::syntax::lex::TokenKind;
+
+/// A definition that has to be inlined before the statements can be rewritten.
+pub(super) enum Inline<'a> {
+    /// All calls of a macro.
+    Macro(&'a Macro),
+    /// One call of an operator.
+    Call(Node<'a>),
+}
+
+impl<'a> Inline<'a> {
+    /// Returns the text of the file after inlining, or the span of a call that cannot be inlined.
+    pub(super) fn apply(&self, algorithm: &'a Algorithm) -> Result<String, Span> {
+        let mut edits = Edits::new(algorithm);
+        match self {
+            Self::Macro(inlined) => inline_macro(algorithm, inlined, &mut edits),
+            Self::Call(call) => inline_call(algorithm, call, &mut edits).ok_or(call.expr.span)?,
+        }
+        Ok(edits.apply())
+    }
+}
+
+fn inline_macro(algorithm: &Algorithm, inlined: &Macro, edits: &mut Edits<'_>) {
+    let in_macros = algorithm.block.macros.iter().flat_map(|it| &it.body);
+    let statements = bodies(&algorithm.block)
+        .into_iter()
+        .flatten()
+        .chain(in_macros);
+    let body = inlined.body.iter().map(|it| it.span).reduce(Span::to);
+
+    for statement in all_statements(statements) {
+        let (StmtKind::Macro(name, arguments), Some(body)) = (&statement.kind, body) else {
+            continue;
+        };
+        if name.text != inlined.name.text {
+            continue;
+        }
+
+        let replacements = algorithm
+            .references(body)
+            .into_iter()
+            .filter_map(|(name, span)| {
+                let position = inlined.parameters.iter().position(|it| it.text == name)?;
+                let argument = arguments.get(position)?;
+                let needs_parentheses =
+                    !algorithm.is_atomic(argument) && !is_delimited(algorithm, span);
+                Some((
+                    span,
+                    parenthesized(Text::copy(argument.span), needs_parentheses),
+                ))
+            });
+        let expansion = Text::copy_with(body, replacements.collect());
+
+        // Without braces, an `if` could capture the `else` of an `if` around the call.
+        let is_simple = matches!(&inlined.body[..], [only] if !matches!(only.kind, StmtKind::If(..) | StmtKind::Either(_)));
+        edits.expand_statement(statement.span, expansion, !is_simple);
+    }
+
+    let following = algorithm.tokens_from(inlined.whole.end).first();
+    let semicolon = following.filter(|token| token.kind == TokenKind::Symbol(";"));
+    let declaration = semicolon.map_or(inlined.whole, |token| inlined.whole.to(token.span));
+    edits.remove(with_comments(algorithm, declaration));
+}
+
+fn inline_call<'a>(algorithm: &'a Algorithm, call: &Node<'a>, edits: &mut Edits<'_>) -> Option<()> {
+    let resolver = Resolver {
+        algorithm,
+        process: None,
+    };
+    let (operator, body) = resolver.application(call)?;
+    let argument_count = super::accesses::children(call).len();
+    let is_recursive = algorithm
+        .reachable_names(operator.body.span, &[])
+        .contains(&operator.name.text);
+    if is_recursive || operator.domain.is_some() || argument_count != operator.parameters.len() {
+        return None;
+    }
+
+    // The arguments stay as they are written, even if they mention the parameters of a macro.
+    let replacements =
+        algorithm
+            .references(body.expr.span)
+            .into_iter()
+            .filter_map(|(name, span)| {
+                let Some(Meaning::Substituted(argument)) = body.scope.lookup(&name) else {
+                    return None;
+                };
+                let needs_parentheses =
+                    !algorithm.is_atomic(argument.expr) && !is_delimited(algorithm, span);
+                Some((
+                    span,
+                    parenthesized(Text::copy(argument.expr.span), needs_parentheses),
+                ))
+            });
+    let expansion = Text::copy_with(body.expr.span, replacements.collect());
+
+    let needs_parentheses =
+        !algorithm.is_atomic(body.expr) && !is_delimited(algorithm, call.expr.span);
+    edits.replace(call.expr.span, parenthesized(expansion, needs_parentheses));
+    Some(())
+}
+
+/// Returns `true` if the tokens around `span` end any expression, so that one in its place needs no parentheses.
+fn is_delimited(algorithm: &Algorithm, span: Span) -> bool {
+    let before = algorithm
+        .token_before(span.start)
+        .map(|token| algorithm.slice(token.span));
+    let after = algorithm
+        .tokens_from(span.end)
+        .first()
+        .map(|token| algorithm.slice(token.span));
+    let opens = matches!(
+        before,
+        Some("(" | "[" | "{" | "<<" | "," | "|->" | ":=" | "await" | "when")
+    );
+    opens && matches!(after, Some(")" | "]" | "}" | ">>" | "," | ";"))
+}
+
+fn parenthesized(inner: Text, needs_parentheses: bool) -> Text {
+    if needs_parentheses {
+        text!["(", inner, ")"]
+    } else {
+        inner
+    }
+}
+
+/// Returns the text of `node` on one line, with the arguments of macros and operators in place of their parameters.
+pub(super) fn spelled(algorithm: &Algorithm, node: &Node<'_>) -> String {
+    let node = node.argument();
+    let references = algorithm.references(node.expr.span);
+    let argument = |token: Span| {
+        let (name, _) = references.iter().find(|(_, span)| *span == token)?;
+        let (Meaning::MacroArgument(argument) | Meaning::Substituted(argument)) =
+            node.scope.lookup(name)?
+        else {
+            return None;
+        };
+        let text = spelled(algorithm, argument);
+        let is_closed =
+            algorithm.is_atomic(argument.argument().expr) || is_delimited(algorithm, token);
+        Some(if is_closed { text } else { format!("({text})") })
+    };
+    algorithm.one_line_with(node.expr.span, argument)
+}
+
+/// The position at which new text is written: in a process or procedure, or in the given macro.
+#[derive(Clone, Copy)]
+pub(super) struct Context<'a> {
+    pub(super) algorithm: &'a Algorithm,
+    pub(super) within: Option<&'a Macro>,
+}
+
+impl<'a> Context<'a> {
+    /// Fails if `span` lies in a caller of the macro, because each caller has another text there.
+    pub(super) fn require_visible(self, span: Span) -> Result<(), Inline<'a>> {
+        let is_hidden =
+            |it: &&Macro| !contains(it.whole, span) && !self.algorithm.is_in_definition(span);
+        self.within
+            .filter(is_hidden)
+            .map_or(Ok(()), |it| Err(Inline::Macro(it)))
+    }
+
+    /// Returns a text that means `node` here.
+    pub(super) fn expr(self, node: &Node<'a>) -> Result<Text, Inline<'a>> {
+        let span = node.expr.span;
+        self.require_visible(span)?;
+
+        let mut replacements = Vec::new();
+        for (name, at) in self.algorithm.references(span) {
+            let value = match node.scope.lookup(&name) {
+                Some(Meaning::Substituted(argument)) => argument.clone(),
+                Some(Meaning::Operator(operator, scope)) if self.algorithm.is_in_definition(at) => {
+                    scope.node(&operator.body)
+                }
+                Some(Meaning::Operator(operator, scope)) if operator.parameters.is_empty() => {
+                    scope.node(&operator.body)
+                }
+                Some(Meaning::Renamed(new)) => {
+                    replacements.push((at, Text::from(&**new)));
+                    continue;
+                }
+                _ => continue,
+            };
+            let is_closed = at == span || is_delimited(self.algorithm, at);
+            replacements.push((
+                at,
+                if is_closed {
+                    self.expr(&value)?
+                } else {
+                    self.operand(&value)?
+                },
+            ));
+        }
+
+        if let Some(Meaning::OldValue(place)) = node.scope.lookup("@") {
+            for at in outer_old_values(self.algorithm, span) {
+                replacements.push((at, self.place(place.variable, place)?));
+            }
+            replacements.sort_by_key(|(at, _)| *at);
+        }
+        Ok(Text::copy_with(span, replacements))
+    }
+
+    /// Returns a text like [`Self::expr`], in parentheses unless it is atomic.
+    pub(super) fn operand(self, node: &Node<'a>) -> Result<Text, Inline<'a>> {
+        let mut written = node.clone();
+        while let Some(Meaning::Substituted(argument)) = written
+            .scope
+            .lookup(self.algorithm.slice(written.expr.span))
+        {
+            written = argument.clone();
+        }
+        Ok(parenthesized(
+            self.expr(node)?,
+            !self.algorithm.is_atomic(written.expr),
+        ))
+    }
+
+    /// Returns the text of `place`, with `root` as the variable.
+    pub(super) fn place(self, root: Symbol, place: &Place<'a>) -> Result<Text, Inline<'a>> {
+        self.require_visible(place.root)?;
+        let mut text = Text::from(&*root);
+        for segment in &place.path {
+            text = match segment {
+                Segment::Field(field) => text![text, ".", &**field],
+                Segment::Index(_) => {
+                    text![text, "[", self.indices(std::slice::from_ref(segment))?, "]"]
+                }
+            };
+        }
+        Ok(text)
+    }
+
+    /// Returns the indices of `path`, separated by commas.
+    pub(super) fn indices(self, path: &[Segment<'a>]) -> Result<Text, Inline<'a>> {
+        let mut indices = Vec::new();
+        for segment in path {
+            match segment {
+                Segment::Field(field) => indices.push(Text::from(format!("\"{field}\""))),
+                Segment::Index(nodes) => {
+                    for node in nodes {
+                        indices.push(self.expr(node)?);
+                    }
+                }
+            }
+        }
+        Ok(Text::joined(indices, ", "))
+    }
+}
+
+/// Returns the `@` in `span` that belong to no `EXCEPT` inside it.
+fn outer_old_values(algorithm: &Algorithm, span: Span) -> Vec<Span> {
+    let mut brackets = Vec::new();
+    let mut found = Vec::new();
+    for token in algorithm.tokens(span) {
+        match (algorithm.slice(token.span), brackets.last_mut()) {
+            ("[", _) => brackets.push(false),
+            ("]", _) => drop(brackets.pop()),
+            ("EXCEPT", Some(is_update)) => *is_update = true,
+            ("@", _) => found.extend((!brackets.contains(&true)).then_some(token.span)),
+            _ => {}
+        }
+    }
+    found
+}

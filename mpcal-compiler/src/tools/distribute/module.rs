@@ -1,0 +1,239 @@
+//! The edits outside the algorithm: the module's name, its `EXTENDS`, and the definitions of a wrapper such as `MC.tla`.
+
+use super::algorithm::{Algorithm, FreshNames};
+use super::edits::{Edits, Text};
+use crate::base::diagnostic::{Diagnostic, Diagnostics};
+use crate::base::source::{Source, Span};
+use crate::base::symbol::Symbol;
+use crate::syntax::ast::{Module, Unit};
+use crate::syntax::lex::{skip_trivia, Token, TokenKind};
+use crate::syntax::region::{replace_region, TLA};
+use crate::syntax::{parse_module, tokens_of};
+use crate::tools::convert::{converted, with_markers};
+
+/// The part of a wrapper that the converted model takes over, so that it can be checked and run by itself.
+#[derive(Default)]
+pub(super) struct Wrapper {
+    extends: Vec<String>,
+    definitions: String,
+    /// The entries of the configuration that give constants the values which the wrapper defines.
+    pub(super) overrides: Vec<String>,
+}
+
+impl Wrapper {
+    /// Reads a module that extends or instantiates the module of `algorithm`, whose file has the name `stem`.
+    pub(super) fn read(
+        source: &Source,
+        algorithm: &Algorithm,
+        stem: &str,
+    ) -> Result<Self, Box<Diagnostic>> {
+        let module = parse_module(source, &mut Diagnostics::default());
+        let others = module.extends.iter().filter(|name| name.text != stem);
+        let extends: Vec<_> = others.map(|name| name.text.to_string()).collect();
+
+        if let Some(last) = module
+            .extends
+            .last()
+            .filter(|_| extends.len() < module.extends.len())
+        {
+            let end = module_end(&tokens_of(source)).unwrap_or(source.end().end);
+            let rest =
+                &source.text[source.range(last.span).end..source.range(Span::empty_at(end)).start];
+            return Ok(Self {
+                extends,
+                definitions: rest.trim().replace("\r\n", "\n"),
+                overrides: Vec::new(),
+            });
+        }
+
+        let is_model = |unit: &Unit| matches!(unit, Unit::Instance(it) if it.name.is_none() && it.module.text == stem);
+        if !module.units.iter().any(is_model) {
+            let message = format!(
+                "`{}` reaches this algorithm through another module",
+                source.file_name()
+            );
+            let error = Diagnostic::error("not-convertible", algorithm.block.name.span, message);
+            return Err(Box::new(error.help(format!(
+                "convert a module that extends `{stem}` itself, or `{stem}.tla`"
+            ))));
+        }
+        Ok(Self {
+            extends,
+            ..Self::of_instance(source, &module, algorithm, stem)
+        })
+    }
+
+    /// Turns the substitutions of `INSTANCE`, both implicit and explicit, into overrides.
+    fn of_instance(source: &Source, module: &Module, algorithm: &Algorithm, stem: &str) -> Self {
+        let declared = constants(&algorithm.module);
+        let mut names = FreshNames::new(algorithm);
+        let mut overrides = Vec::new();
+        let mut value_name = |constant: Symbol| {
+            let name = names.declare(&[&format!("MC{constant}")]);
+            overrides.push(format!("{constant} <- {name}"));
+            name
+        };
+
+        let mut definitions = Vec::new();
+        for unit in &module.units {
+            match unit {
+                Unit::Constants(list) => {
+                    let new = list
+                        .iter()
+                        .filter(|(name, _)| !declared.contains(&name.text));
+                    definitions.extend(new.map(|(name, _)| format!("CONSTANT {}", name.text)));
+                }
+                Unit::Definition(definition) if declared.contains(&definition.name.text) => {
+                    // The longer name would misalign a list that starts on its line.
+                    let header = source.range(definition.name.span).end
+                        ..source.range(definition.body.span).start;
+                    let body = source.aligned(definition.body.span).replace('\n', "\n  ");
+                    definitions.push(format!(
+                        "{}{}\n  {body}",
+                        value_name(definition.name.text),
+                        source.text[header].trim_end()
+                    ));
+                }
+                Unit::Definition(definition) => definitions.push(source.aligned(definition.span)),
+                Unit::Instance(instance) if instance.module.text == stem => {
+                    for (name, value) in instance
+                        .with
+                        .iter()
+                        .filter(|(name, _)| declared.contains(&name.text))
+                    {
+                        let body = source.aligned(value.span).replace('\n', "\n  ");
+                        definitions.push(format!("{} ==\n  {body}", value_name(name.text)));
+                    }
+                }
+                _ => {}
+            }
+        }
+        Self {
+            extends: Vec::new(),
+            definitions: definitions.join("\n\n"),
+            overrides,
+        }
+    }
+}
+
+pub(super) fn constants(module: &Module) -> Vec<Symbol> {
+    let lists = module.units.iter().filter_map(|unit| {
+        let Unit::Constants(list) = unit else {
+            return None;
+        };
+        Some(list.iter().map(|(name, _)| name.text))
+    });
+    lists.flatten().collect()
+}
+
+/// Returns the position of the line that ends the module. Inner modules end before it.
+fn module_end(tokens: &[Token]) -> Option<u32> {
+    let end = tokens
+        .iter()
+        .rfind(|token| token.kind == TokenKind::ModuleEnd)?;
+    Some(end.span.start)
+}
+
+/// Returns the file with an MPCal block of plain processes in place of its algorithm.
+pub(super) fn with_block(source: &Source, out: &mut Diagnostics) -> Option<String> {
+    let (new, block, dialect) = converted(source, out)?;
+    let (before, mut rest) = new.text.split_at(new.range(block).end);
+
+    // `pcal.trans` ignores surplus braces after an algorithm.
+    while let Some(after) = skip_trivia(rest).strip_prefix('}') {
+        rest = after;
+    }
+
+    // A comment such as `\* end algorithm` stays beside its brace, in front of the markers.
+    let line = rest.lines().next().unwrap_or_default();
+    let is_comment = line.trim_start().starts_with("\\*") && !line.contains("*)");
+    let end = before.len() + if is_comment { line.len() } else { 0 };
+
+    let new = Source::new("converted", [before, rest].concat());
+    Some(with_markers(
+        &new,
+        new.span(new.range(block).start..end),
+        dialect,
+    ))
+}
+
+/// Returns the file with an empty translation between the markers.
+pub(super) fn untranslated(algorithm: &Algorithm, out: &mut Diagnostics) -> Option<String> {
+    replace_region(&algorithm.source, TLA, algorithm.block.span, "", out)
+}
+
+/// Returns the file with the module's name replaced.
+pub(super) fn renamed(algorithm: &Algorithm, name: &str) -> String {
+    let mut edits = Edits::new(algorithm);
+    if let Some(old) = &algorithm.module.name {
+        edits.replace(old.span, name);
+    }
+    edits.apply()
+}
+
+/// Returns the file with the definitions of `wrapper` at its end.
+pub(super) fn with_wrapper(algorithm: &Algorithm, wrapper: &Wrapper) -> String {
+    let mut edits = Edits::new(algorithm);
+    let end = module_end(algorithm.tokens_from(0));
+    if let (Some(end), false) = (end, wrapper.definitions.is_empty()) {
+        edits.insert(
+            end,
+            Text::at_column(0, format!("\n{}\n", wrapper.definitions).into()),
+        );
+    }
+    edits.apply()
+}
+
+/// Returns the file in edition 2, extending the modules of `wrapper` and `standard`.
+pub(super) fn with_header(algorithm: &Algorithm, wrapper: &Wrapper, standard: &[&str]) -> String {
+    let Algorithm { source, module, .. } = algorithm;
+    let is_extended = |name: &str| {
+        module
+            .extends
+            .iter()
+            .any(|it| it.text == name || name == "Naturals" && it.text == "Integers")
+    };
+    let mut missing = Vec::new();
+    for name in standard
+        .iter()
+        .copied()
+        .chain(wrapper.extends.iter().map(String::as_str))
+    {
+        if !is_extended(name) && !missing.contains(&name) {
+            missing.push(name);
+        }
+    }
+
+    let mut edits = Edits::new(algorithm);
+    let header_end = module
+        .name
+        .as_ref()
+        .and_then(|name| algorithm.tokens_from(name.span.end).first());
+    if let Some(dashes) = header_end {
+        let mut lines = String::new();
+        if !source.text.contains("@edition:") {
+            lines += "\n\\* @edition: 2;";
+        }
+        if module.extends.is_empty() && !missing.is_empty() {
+            lines += &format!("\nEXTENDS {}", missing.join(", "));
+        }
+
+        let rest_of_line = source.text[source.range(dashes.span).end..]
+            .lines()
+            .next()
+            .unwrap_or_default();
+        let line_break = if rest_of_line.trim().is_empty() {
+            ""
+        } else {
+            "\n"
+        };
+        edits.insert(
+            dashes.span.end,
+            Text::at_column(0, (lines + line_break).into()),
+        );
+    }
+    if let (Some(last), false) = (module.extends.last(), missing.is_empty()) {
+        edits.insert(last.span.end, format!(", {}", missing.join(", ")));
+    }
+    edits.apply()
+}

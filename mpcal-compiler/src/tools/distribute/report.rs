@@ -1,0 +1,231 @@
+//! The report of a conversion: the fate of each variable, and each expression that no node can evaluate.
+
+use super::accesses::Body;
+use super::algorithm::{initializer, Algorithm};
+use super::ownership::Access;
+use super::receives::Receive;
+use super::roles::{Cause, Obstacle, Role, Roles};
+use super::updates::Change;
+use crate::base::diagnostic::{Diagnostic, Diagnostics};
+use crate::base::operators::Op;
+use crate::base::symbol::Symbol;
+use crate::syntax::ast::ExprKind;
+
+const CODE: &str = "shared-state";
+
+/// The operators whose results differ from one evaluation to the next.
+const RANDOM: [&str; 4] = [
+    "RandomElement",
+    "RandomSubset",
+    "RandomSetOfSubsets",
+    "RandomSubsetSet",
+];
+
+/// The words in the name of a variable that records which processes have failed.
+const LIVENESS_WORDS: [&str; 7] = ["alive", "crash", "dead", "down", "fail", "live", "online"];
+
+/// Returns one line for each global variable. `model` is the converted algorithm.
+pub(super) fn summary(model: &Algorithm, roles: &Roles) -> Vec<String> {
+    let describe = |(variable, role): &(Symbol, Role)| {
+        let fate = match role {
+            Role::ReadOnly => "never changes, so each node has a copy".to_owned(),
+            Role::Private { .. } if model.global(*variable).is_none() => {
+                "is now a local variable".to_owned()
+            }
+            Role::Private { is_indexed: true } => {
+                "is stored entry by entry, each with its process".to_owned()
+            }
+            Role::Private { is_indexed: false } => {
+                "is stored with the one process that uses it".to_owned()
+            }
+            Role::History => "is a history variable, which only the checker keeps".to_owned(),
+            Role::MessageSet { .. } => "is a MessageSet".to_owned(),
+            Role::Link(link) => match link.receive {
+                Receive::Direct { .. } => format!("is a {}", link.standard_macro()),
+                Receive::Peek { .. } | Receive::Deliver => {
+                    format!(
+                        "holds the messages that have arrived on the {} `{}`",
+                        link.standard_macro(),
+                        link.name
+                    )
+                }
+            },
+            Role::Shared => {
+                "is still shared, so the processes that use it stay on one node".to_owned()
+            }
+        };
+        format!("`{variable}` {fate}")
+    };
+    roles.variables.iter().map(describe).collect()
+}
+
+/// Reports each read of another process's local variable or label, for which an archetype has no syntax.
+pub(super) fn foreign_locals(bodies: &[Body<'_>], out: &mut Diagnostics) {
+    for (name, span) in bodies.iter().flat_map(|body| &body.foreign_reads) {
+        let subject = if *name == "pc" {
+            "the labels of the processes"
+        } else {
+            "a variable of another process"
+        };
+        out.push(
+            Diagnostic::error(
+                "not-convertible",
+                *span,
+                format!("a process reads `{name}`"),
+            )
+            .because(format!(
+                "no node can evaluate this, because it holds {subject}"
+            ))
+            .help("let the other process send a message instead, and wait for that"),
+        );
+    }
+}
+
+/// Warns about each initial value that the nodes would draw independently.
+pub(super) fn random_values(algorithm: &Algorithm, roles: &Roles, out: &mut Diagnostics) {
+    for variable in &algorithm.block.variables {
+        let name = variable.name.text;
+        let Some(initial) = initializer(&variable.initial) else {
+            continue;
+        };
+        let used = algorithm.reachable_names(initial.span, &[]);
+        if RANDOM.iter().any(|it| used.contains(*it))
+            && matches!(roles.of(name), Some(Role::ReadOnly))
+        {
+            out.push(
+                Diagnostic::warning(CODE, initial.span, format!("all processes know the random value of `{name}`"))
+                    .because("each node would draw its own value, so the nodes would disagree")
+                    .help(format!(
+                        "declare `{name} \\in S`, which a cluster file chooses; if it says who has failed, read a `FailureDetector` instead"
+                    )),
+            );
+        }
+    }
+}
+
+/// Warns about each access that keeps a variable shared.
+pub(super) fn shared_state(
+    algorithm: &Algorithm,
+    obstacle: &Obstacle<'_, '_>,
+    out: &mut Diagnostics,
+) {
+    let mut accesses = obstacle.accesses.clone();
+    accesses.sort_by_key(Access::span);
+    accesses.dedup_by_key(|access| access.span());
+
+    // In `x := x + 1`, the assignment says it all.
+    let is_assigned_there = |read: &Access<'_, '_>| {
+        let same_statement = |it: &&Access<'_, '_>| {
+            it.statement.map(|it| it.syntax.span) == read.statement.map(|it| it.syntax.span)
+        };
+        let mut writes = obstacle
+            .accesses
+            .iter()
+            .filter(|it| it.effect().is_some())
+            .filter(same_statement);
+        writes.any(|write| {
+            read.body
+                .resolver
+                .is_same_place(write.place(), read.place())
+        })
+    };
+    for access in accesses
+        .iter()
+        .filter(|it| it.effect().is_some() || !is_assigned_there(it))
+    {
+        let mut warning = warning(obstacle, access);
+        let call = access.read().and_then(|read| read.call.as_ref());
+        if let Some(call) = call.filter(|_| algorithm.is_in_definition(access.span())) {
+            warning = warning.and(call.expr.span, "the process calls it here");
+        }
+        out.push(warning);
+    }
+}
+
+fn warning(obstacle: &Obstacle<'_, '_>, access: &Access<'_, '_>) -> Diagnostic {
+    let name = obstacle.variable.name.text;
+    let process = access
+        .body
+        .resolver
+        .process
+        .map(|it| it.name.text)
+        .unwrap_or_default();
+    let is_write = access.effect().is_some();
+    let lower_case = name.to_lowercase();
+    let is_liveness =
+        lower_case == "up" || LIVENESS_WORDS.iter().any(|word| lower_case.contains(word));
+
+    let (message, because, help) = match obstacle.cause {
+        Cause::RemoteEntry if is_write => (
+            format!("`{process}` assigns an entry of `{name}` that is not its own"),
+            "a node can change only its own state",
+            "send the value to the entry's owner, and let the owner assign it; to make the entry an inbox, append to it",
+        ),
+        Cause::RemoteEntry | Cause::Oracle if is_liveness => (
+            format!("`{process}` reads from `{name}` whether another process has failed"),
+            "no node can know this: a failed peer looks like a slow one",
+            "read a `FailureDetector`, or wait for a `Timeout`; both may be wrong, so check the model again",
+        ),
+        Cause::RemoteEntry => (
+            format!("`{process}` reads an entry of `{name}` that is not its own"),
+            "no node can evaluate this: the entry is in the memory of another",
+            "let the owner send the value in a message, and keep the last one received in a local variable",
+        ),
+        Cause::RemoteInbox if is_write => (
+            format!("`{process}` changes the messages for another process in `{name}`"),
+            "a node can only add to the inbox of another",
+            "if this models a faulty network, delete it and map the link with `LossyLink` or `ReorderingLink`",
+        ),
+        Cause::RemoteInbox => (
+            format!("`{process}` looks at the messages for another process in `{name}`"),
+            "no node can evaluate this: it sees only the messages that have reached it",
+            "wait for an acknowledgement, or for a `Timeout` whose condition is this test; `BoundedLink` limits a queue",
+        ),
+        Cause::CompetingReceivers => (
+            format!("`{process}` takes a message from `{name}`, which several processes share"),
+            "nodes would have to agree on which of them gets the message",
+            "give each process its own inbox, as in `inbox[self]`, or let one process hand out the messages",
+        ),
+        Cause::Oracle => (
+            format!("`{process}` reads `{name}`, which another process assigns"),
+            "no node can evaluate this: it learns of a change only later, from a message",
+            "let the writer send each new value, and keep the last one received in a local variable",
+        ),
+        Cause::CommonVariable if is_counter(obstacle) => (
+            format!("`{process}` uses the global counter `{name}`"),
+            "no node can evaluate this: the processes would have to agree on each change",
+            "if it bounds faults or requests, use the budget of a standard macro; for unique ids, pair `self` with a local counter",
+        ),
+        Cause::CommonVariable => (
+            format!("`{process}` uses `{name}`, which several processes assign"),
+            "no node can evaluate this: the processes would have to agree on each change",
+            "give the variable to one process that answers messages, or replicate it",
+        ),
+        Cause::UnknownShape => (
+            format!("`{process}` sends to `{name}`, whose initial value does not list the inboxes"),
+            "a link needs the set of its inboxes",
+            "declare the variable as in `[n \\in Nodes |-> <<>>]`, with at most two indices",
+        ),
+        Cause::UnknownSend => (
+            format!("`{process}` adds messages to `{name}` whose receivers are not evident"),
+            "a link needs the receiver of each message",
+            "send to one receiver in each assignment, or one message to each, as in `{[dest |-> n] : n \\in Peers}`",
+        ),
+    };
+    Diagnostic::warning(CODE, access.span(), message)
+        .because(because)
+        .help(help)
+}
+
+fn is_counter(obstacle: &Obstacle<'_, '_>) -> bool {
+    let mut effects = obstacle.accesses.iter().filter_map(Access::effect);
+    effects.any(|effect| {
+        let Change::Replace(value) = &effect.change else {
+            return false;
+        };
+        let sum = value
+            .as_infix(Op::Plus)
+            .or_else(|| value.as_infix(Op::Minus));
+        sum.is_some_and(|(_, step)| matches!(step.expr.kind, ExprKind::Number(_)))
+    })
+}

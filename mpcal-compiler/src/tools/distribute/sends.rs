@@ -1,0 +1,298 @@
+//! The statement that sends the messages of one effect: a write to the link, a broadcast or a batch.
+
+use super::accesses::Update;
+use super::algorithm::FreshNames;
+use super::edits::{text, Text};
+use super::inline::{Context, Inline};
+use super::node::{Meaning, Node, Resolver, Segment};
+use super::roles::{Address, Link};
+use super::updates::{Change, Collection, Effect};
+use crate::base::operators::Op;
+use crate::base::symbol::Symbol;
+use crate::syntax::ast::{Binding, ExprKind};
+
+pub(super) struct Sends<'r, 'a> {
+    pub(super) link: &'r Link,
+    pub(super) resolver: Resolver<'a>,
+    pub(super) context: Context<'a>,
+    pub(super) names: &'r FreshNames,
+    /// The name of the operator that lists the elements of a set.
+    pub(super) set_to_sequence: &'r str,
+}
+
+impl<'a> Sends<'_, 'a> {
+    /// Returns `true` if `effect` has a form that [`Self::statement`] can write.
+    pub(super) fn is_supported(
+        resolver: Resolver<'a>,
+        address: &Address,
+        effect: &Effect<'a>,
+    ) -> bool {
+        match (&effect.change, address) {
+            (Change::AddAll(_, set), Address::Field(field)) => {
+                addressed_messages(resolver, set, *field).is_some()
+            }
+            (Change::AddAll(collection, _), _) => {
+                effect.loops.is_empty() && *collection != Collection::Bag
+            }
+            _ => true,
+        }
+    }
+
+    pub(super) fn statement(
+        &self,
+        update: &Update<'a>,
+        effect: &Effect<'a>,
+    ) -> Result<Text, Inline<'a>> {
+        let context = self.context;
+        let send = match (&effect.change, &self.link.address) {
+            (Change::Add(_, message), _) if !effect.loops.is_empty() => {
+                return self.broadcast(effect, message)
+            }
+            (Change::Add(_, message), _) => {
+                text![
+                    self.target(update, effect, message)?,
+                    " := ",
+                    context.expr(message)?
+                ]
+            }
+            (Change::AddAll(_, set), Address::Field(field)) => {
+                let (binding, message) =
+                    addressed_messages(self.resolver, set, *field).expect("the send is supported");
+                let receivers =
+                    message.child(binding.set.as_deref().expect("a set map has a domain"));
+                text![
+                    &*self.link.broadcast,
+                    " := [",
+                    &*binding.names[0].text,
+                    " \\in ",
+                    context.expr(&receivers)?,
+                    " |-> ",
+                    context.expr(&message)?,
+                    "]",
+                ]
+            }
+            (Change::AddAll(collection, messages), _) => {
+                let sequence = match collection {
+                    Collection::Queue => context.expr(messages)?,
+                    Collection::Set | Collection::Bag => {
+                        text![self.set_to_sequence, "(", context.expr(messages)?, ")"]
+                    }
+                };
+                text![
+                    &*self.link.batch,
+                    "[",
+                    self.index(effect, messages)?,
+                    "] := ",
+                    sequence
+                ]
+            }
+            (Change::Take | Change::Remove(..) | Change::Replace(_), _) => {
+                unreachable!("a send adds messages")
+            }
+        };
+        conditional(context, effect, send)
+    }
+
+    fn target(
+        &self,
+        update: &Update<'a>,
+        effect: &Effect<'a>,
+        message: &Node<'a>,
+    ) -> Result<Text, Inline<'a>> {
+        let is_unchanged =
+            matches!(update.place.path[..], [Segment::Index(_)]) && self.link.depth() == 1;
+        if is_unchanged && !self.link.has_buffer() {
+            return Ok(Text::copy(update.target.span));
+        }
+        Ok(text![
+            &*self.link.name,
+            "[",
+            self.index(effect, message)?,
+            "]"
+        ])
+    }
+
+    fn index(&self, effect: &Effect<'a>, message: &Node<'a>) -> Result<Text, Inline<'a>> {
+        let context = self.context;
+        context.require_visible(effect.place.root)?;
+        match &self.link.address {
+            Address::Indices(_) => context.indices(&effect.place.path),
+            Address::Receiver(id) => Ok(Text::from(&**id)),
+            Address::Field(field) => {
+                let listed = field_value(self.resolver, message, *field)
+                    .and_then(|it| context.expr(&it).ok());
+                listed.map_or_else(|| Ok(text![context.operand(message)?, ".", &**field]), Ok)
+            }
+        }
+    }
+
+    /// Returns the broadcast to the indices that satisfy the conditions of `effect`.
+    fn broadcast(&self, effect: &Effect<'a>, message: &Node<'a>) -> Result<Text, Inline<'a>> {
+        let context = self.context;
+        context.require_visible(effect.place.root)?;
+        let is_bound = |name: &str| {
+            effect
+                .loops
+                .iter()
+                .flat_map(|it| &it.names)
+                .any(|it| it.text == name)
+        };
+
+        // A coordinate that no loop binds gets a name and a condition.
+        let mut names = self.names.clone();
+        let mut pattern = Vec::new();
+        let mut conditions = Vec::new();
+        for coordinate in self.resolver.coordinates(&effect.place.path) {
+            if is_bound(&coordinate.key) {
+                pattern.push(coordinate.key);
+                continue;
+            }
+            let name = names.declare(&["from", "source"]);
+            let value = coordinate
+                .node
+                .map_or(Ok(Text::from(coordinate.key)), |node| {
+                    context.operand(&node)
+                })?;
+            conditions.push(text![&*name, " = ", value]);
+            pattern.push(name);
+        }
+
+        let domain = self.link.domain(&names);
+        let (pattern, receivers) = match (&pattern[..], &effect.conditions[..]) {
+            ([name], [(condition, holds)]) => {
+                (name.clone(), self.subset(name, &domain, condition, *holds)?)
+            }
+            ([name], _) => (name.clone(), None),
+            _ => (format!("<<{}>>", pattern.join(", ")), None),
+        };
+        let needs_parentheses = conditions.len() + effect.conditions.len() > 1;
+        for (condition, holds) in &effect.conditions {
+            conditions.push(literal(context, condition, *holds, needs_parentheses)?);
+        }
+        let receivers = receivers.unwrap_or_else(|| match conditions.len() {
+            0 => Text::from(&*domain),
+            _ => text![
+                "{",
+                &*pattern,
+                " \\in ",
+                &*domain,
+                " : ",
+                Text::joined(conditions, " /\\ "),
+                "}"
+            ],
+        });
+        Ok(text![
+            &*self.link.broadcast,
+            " := [",
+            pattern,
+            " \\in ",
+            receivers,
+            " |-> ",
+            context.expr(message)?,
+            "]"
+        ])
+    }
+
+    /// Returns the elements `name` of `domain` for which `condition` is `holds`, if they need no set filter.
+    fn subset(
+        &self,
+        name: &str,
+        domain: &str,
+        condition: &Node<'a>,
+        holds: bool,
+    ) -> Result<Option<Text>, Inline<'a>> {
+        let other = |op: Op| {
+            let (left, right) = condition.as_infix(op)?;
+            let mentions_name = self
+                .resolver
+                .key(&right)
+                .split(' ')
+                .any(|word| word == name);
+            (left.is_name(Symbol::from(name)) && !mentions_name).then_some(right)
+        };
+        let (member, unequal) = if holds {
+            (Op::In, Op::NotEqual)
+        } else {
+            (Op::NotIn, Op::Equal)
+        };
+
+        if let Some(excluded) = other(unequal) {
+            return Ok(Some(text![
+                domain,
+                " \\ {",
+                self.context.expr(&excluded)?,
+                "}"
+            ]));
+        }
+        let intersection = |set| Ok(text![domain, " \\cap ", self.context.operand(&set)?]);
+        other(member).map(intersection).transpose()
+    }
+}
+
+/// Returns `statement` under the conditions of `effect`.
+pub(super) fn conditional<'a>(
+    context: Context<'a>,
+    effect: &Effect<'a>,
+    statement: Text,
+) -> Result<Text, Inline<'a>> {
+    if effect.conditions.is_empty() {
+        return Ok(statement);
+    }
+    let needs_parentheses = effect.conditions.len() > 1;
+    let conditions = effect
+        .conditions
+        .iter()
+        .map(|(condition, holds)| literal(context, condition, *holds, needs_parentheses));
+    let conditions = Text::joined(conditions.collect::<Result<Vec<_>, _>>()?, " /\\ ");
+    Ok(text!["if (", conditions, ") { ", statement, "; }"])
+}
+
+fn literal<'a>(
+    context: Context<'a>,
+    condition: &Node<'a>,
+    holds: bool,
+    is_operand: bool,
+) -> Result<Text, Inline<'a>> {
+    match (holds, is_operand) {
+        (true, false) => context.expr(condition),
+        (true, true) => context.operand(condition),
+        (false, _) => Ok(text!["~", context.operand(condition)?]),
+    }
+}
+
+fn field_value<'a>(resolver: Resolver<'a>, message: &Node<'a>, field: Symbol) -> Option<Node<'a>> {
+    let record = resolver.unfold(message);
+    let ExprKind::Record(fields) = &record.expr.kind else {
+        return None;
+    };
+    let (_, value) = fields.iter().find(|(name, _)| name.text == field)?;
+    Some(record.child(value))
+}
+
+/// Returns the binding and the message of `{message : n \in S}` if each message is addressed to `n`.
+fn addressed_messages<'a>(
+    resolver: Resolver<'a>,
+    set: &Node<'a>,
+    field: Symbol,
+) -> Option<(&'a Binding, Node<'a>)> {
+    let mut set = resolver.unfold(set);
+    if let Some([elements]) = set.as_call("SetToBag") {
+        set = resolver.unfold(&elements);
+    }
+    let ExprKind::Map(message, bindings) = &set.expr.kind else {
+        return None;
+    };
+    let [binding @ Binding {
+        names,
+        tuple: false,
+        set: Some(_),
+    }] = &bindings[..]
+    else {
+        return None;
+    };
+    let [name] = &names[..] else { return None };
+
+    let message = set.scope.with(name.text, Meaning::Opaque).node(message);
+    let receiver = field_value(resolver, &message, field)?;
+    receiver.is_name(name.text).then_some((binding, message))
+}

@@ -1,0 +1,161 @@
+//! The indices of a variable that holds collections of messages, as its initial value declares them.
+
+use super::accesses::empty_collection;
+use super::algorithm::Algorithm;
+use super::node::{Meaning, Node, Resolver, Scope};
+use crate::syntax::ast::{Binding, ExprKind, Initial, Variable};
+
+/// The most levels of indices that become the index of a link.
+const MAX_LEVELS: usize = 2;
+
+pub(super) struct Shape {
+    /// The levels of indices, from the outside in.
+    pub(super) levels: Vec<Level>,
+    /// `true` if every collection is empty at first.
+    pub(super) is_empty: bool,
+}
+
+/// One function constructor or record of the initial value.
+pub(super) struct Level {
+    /// The text before `|->`, such as `n \in Nodes`. `None` for a record.
+    pub(super) bindings: Option<String>,
+    /// The name that `bindings` binds, if it binds only one.
+    pub(super) name: Option<String>,
+    /// The set of indices, in parentheses unless it is atomic.
+    pub(super) set: String,
+    /// The two factors of `set`, if it is a product.
+    pub(super) factors: Option<[String; 2]>,
+    /// `true` if `set` mentions the name of the level around it.
+    pub(super) is_dependent: bool,
+}
+
+impl Shape {
+    /// Returns the first `depth` levels of `variable`, or `None` if its initial value does not spell them out.
+    pub(super) fn of(algorithm: &Algorithm, variable: &Variable, depth: usize) -> Option<Self> {
+        let Initial::Value(initial) = &variable.initial else {
+            return None;
+        };
+        let resolver = Resolver {
+            algorithm,
+            process: None,
+        };
+
+        let mut levels = Vec::new();
+        let mut value = Scope::default().node(initial);
+        while levels.len() < depth {
+            let (level, entry) = level(resolver, &resolver.unfold(&value))?;
+            levels.push(level);
+            value = entry;
+        }
+
+        let is_simple = |level: &Level| level.name.is_some() || level.bindings.is_none();
+        let is_supported =
+            depth < MAX_LEVELS || depth == MAX_LEVELS && levels.iter().all(is_simple);
+        is_supported.then(|| Self {
+            levels,
+            is_empty: empty_collection(resolver, &value).is_some(),
+        })
+    }
+
+    /// Returns the set of the link's indices, which are pairs if the variable has two levels. `spare` is an unused name.
+    pub(super) fn domain(&self, spare: &str) -> Option<String> {
+        match &self.levels[..] {
+            [only] => Some(only.set.clone()),
+            [outer, inner] if inner.is_dependent => {
+                let first = outer.name.as_deref()?;
+                let second = inner.name.as_deref().unwrap_or(spare);
+                Some(format!(
+                    "UNION {{{{<<{first}, {second}>> : {second} \\in {}}} : {first} \\in {}}}",
+                    inner.set, outer.set
+                ))
+            }
+            [outer, inner] => Some(format!("{} \\X {}", outer.set, inner.set)),
+            _ => None,
+        }
+    }
+
+    /// Returns the two sets whose product is the set of the link's indices, if there are such.
+    pub(super) fn factors(&self) -> Option<[String; 2]> {
+        match &self.levels[..] {
+            [only] => only.factors.clone(),
+            [outer, inner] if !inner.is_dependent => Some([outer.set.clone(), inner.set.clone()]),
+            _ => None,
+        }
+    }
+}
+
+/// Returns the outermost level of `value`, and the value of its entries.
+fn level<'a>(resolver: Resolver<'a>, value: &Node<'a>) -> Option<(Level, Node<'a>)> {
+    match &value.expr.kind {
+        ExprKind::Function(bindings, entry) => {
+            let level = function_level(resolver.algorithm, bindings, &value.scope)?;
+            Some((level, value.scope.with_bindings(bindings).node(entry)))
+        }
+        ExprKind::Record(fields) => {
+            let first = value.child(&fields.first()?.1);
+            let is_like_first = |entry| resolver.key(&value.child(entry)) == resolver.key(&first);
+            let names: Vec<_> = fields
+                .iter()
+                .map(|(name, _)| format!("\"{}\"", name.text))
+                .collect();
+            let level = Level {
+                bindings: None,
+                name: None,
+                set: format!("{{{}}}", names.join(", ")),
+                factors: None,
+                is_dependent: false,
+            };
+            fields
+                .iter()
+                .all(|(_, entry)| is_like_first(entry))
+                .then(|| (level, first.clone()))
+        }
+        _ => None,
+    }
+}
+
+fn function_level(algorithm: &Algorithm, bindings: &[Binding], scope: &Scope<'_>) -> Option<Level> {
+    // The parameters of an operator that builds the initial value are replaced with their arguments.
+    let spelled = |set| super::inline::spelled(algorithm, &scope.node(set));
+
+    let mut sets = Vec::new();
+    let mut texts = Vec::new();
+    let mut is_dependent = false;
+    for binding in bindings {
+        let set = binding.set.as_deref()?;
+        let names: Vec<_> = binding.names.iter().map(|name| &*name.text).collect();
+        let (pattern, count) = if binding.tuple {
+            (format!("<<{}>>", names.join(", ")), 1)
+        } else {
+            (names.join(", "), names.len())
+        };
+
+        let text = spelled(set);
+        texts.push(format!("{pattern} \\in {text}"));
+        let is_atomic = algorithm.is_atomic(set);
+        sets.extend(vec![
+            if is_atomic { text } else { format!("({text})") };
+            count
+        ]);
+
+        let mut references = algorithm.references(set.span).into_iter();
+        is_dependent |=
+            references.any(|(name, _)| matches!(scope.lookup(&name), Some(Meaning::Opaque)));
+    }
+
+    let first = bindings.first()?;
+    let factors = match (&sets[..], &first.set.as_deref()?.kind) {
+        ([left, right], _) => Some([left.clone(), right.clone()]),
+        ([_], ExprKind::Product(items)) if items.len() == 2 => {
+            Some([0, 1].map(|at| spelled(&items[at])))
+        }
+        _ => None,
+    };
+    Some(Level {
+        bindings: Some(texts.join(", ")),
+        name: (sets.len() == 1 && !first.tuple).then(|| first.names[0].text.to_string()),
+        set: sets.join(" \\X "),
+        factors,
+        is_dependent,
+    })
+}

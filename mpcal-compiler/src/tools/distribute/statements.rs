@@ -1,0 +1,537 @@
+//! The rewriting of sends and receives into accesses to links.
+//!
+//! This pass also splits an update of a whole variable, such as `x := [x EXCEPT ![self] = 1]`, into assignments to the
+//! entries that it changes. A statement in a macro is rewritten once for each call, and all results must be equal.
+
+use std::collections::HashMap;
+
+use super::accesses::{conjuncts, Body, Read, ReadKind, Statement, Update};
+use super::algorithm::{contains, initializer, Algorithm, FreshNames};
+use super::edits::{text, Edits, Text};
+use super::inline::{Context, Inline};
+use super::node::{Place, Resolver, Scope, Segment};
+use super::receives::{self, is_guard, is_head, Receive};
+use super::roles::{Address, Link, Role, Roles};
+use super::sends::Sends;
+use super::updates::{Change, Collection, Effect};
+use crate::base::operators::Op;
+use crate::base::source::Span;
+use crate::base::symbol::Symbol;
+use crate::syntax::ast::{AssignmentTarget, Expr, ExprKind, Stmt, StmtKind, WithBinding};
+use crate::syntax::lex::TokenKind;
+
+/// The edits of one statement.
+#[derive(Default, PartialEq)]
+struct Rewrite {
+    /// The statements that take its place, or `None` if it stays.
+    replacement: Option<Vec<Text>>,
+    /// The replacements of parts of it.
+    parts: Vec<(Span, Text)>,
+}
+
+/// Returns the rewritten file, or a definition that must be inlined first.
+pub(super) fn rewrite<'a>(
+    algorithm: &'a Algorithm,
+    bodies: &[Body<'a>],
+    roles: &Roles,
+    names: &FreshNames,
+) -> Result<String, Inline<'a>> {
+    let mut rewrites: HashMap<Span, Rewrite> = HashMap::new();
+    for body in bodies {
+        for statement in body.all() {
+            let rewriter = Rewriter {
+                resolver: body.resolver,
+                context: Context {
+                    algorithm,
+                    within: statement.within,
+                },
+                roles,
+                names,
+                statement,
+            };
+            let rewrite = rewriter.rewrite()?;
+
+            // In P-syntax, a block can have the span of its only statement.
+            if matches!(statement.syntax.kind, StmtKind::Block(_)) {
+                continue;
+            }
+            match (rewrites.get(&statement.syntax.span), statement.within) {
+                (Some(earlier), Some(within)) if *earlier != rewrite => {
+                    return Err(Inline::Macro(within))
+                }
+                (Some(earlier), None) if *earlier != Rewrite::default() => {}
+                _ => drop(rewrites.insert(statement.syntax.span, rewrite)),
+            }
+        }
+    }
+
+    let mut edits = Edits::new(algorithm);
+    for (span, rewrite) in rewrites {
+        if let Some(replacement) = rewrite.replacement {
+            edits.replace_statement(span, replacement);
+        }
+        for (part, text) in rewrite.parts {
+            edits.replace(part, text);
+        }
+    }
+    Ok(edits.apply())
+}
+
+struct Rewriter<'r, 'a> {
+    resolver: Resolver<'a>,
+    context: Context<'a>,
+    roles: &'r Roles,
+    names: &'r FreshNames,
+    statement: &'r Statement<'a>,
+}
+
+impl<'r, 'a> Rewriter<'r, 'a> {
+    fn algorithm(&self) -> &'a Algorithm {
+        self.context.algorithm
+    }
+
+    fn rewrite(&self) -> Result<Rewrite, Inline<'a>> {
+        self.inline_operators()?;
+
+        let mut parts = self.head_reads()?;
+        let syntax = self.statement.syntax;
+        let mut replacement = match &syntax.kind {
+            StmtKind::Assign(assignments) => self.assignments(assignments)?,
+            StmtKind::Await(condition) => self.guards(condition)?,
+            StmtKind::With(bindings, body) => {
+                parts.extend(self.bindings(bindings, body)?);
+                None
+            }
+            _ => None,
+        };
+
+        let mut waits = self.missing_waits()?;
+        if !waits.is_empty() {
+            waits.extend(replacement.unwrap_or_else(|| vec![Text::copy(syntax.span)]));
+            replacement = Some(waits);
+        }
+        Ok(Rewrite { replacement, parts })
+    }
+
+    /// Fails if a read must be edited inside an operator, or passes a whole variable of which the process gets only entries.
+    fn inline_operators(&self) -> Result<(), Inline<'a>> {
+        for read in &self.statement.reads {
+            let Some(call) = &read.call else { continue };
+            let is_argument = !self.algorithm().is_in_definition(read.place.root);
+            let must_inline = match self.roles.of(read.place.variable) {
+                Some(Role::Private { is_indexed: true }) => is_argument,
+                Some(Role::Link(link)) => {
+                    let keeps_indices =
+                        !link.is_buffer_per_process && !(is_argument && link.depth() > 0);
+                    link.collection == Collection::Queue || !keeps_indices
+                }
+                _ => false,
+            };
+            if must_inline {
+                return Err(Inline::Call(call.clone()));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the statement's reads of links, each with its link.
+    fn link_reads(&self) -> Vec<(&'r Link, &'r Read<'a>)> {
+        let of_link = |link| {
+            receives::reads(link, self.statement)
+                .into_iter()
+                .map(move |read| (link, read))
+        };
+        self.roles.links().flat_map(of_link).collect()
+    }
+
+    /// Fails unless `span` is part of the statement's own text.
+    fn require_own(&self, span: Span) -> Result<(), Inline<'a>> {
+        let is_foreign = !contains(self.statement.syntax.span, span);
+        let within = self.statement.within.filter(|_| is_foreign);
+        within.map_or(Ok(()), |within| Err(Inline::Macro(within)))
+    }
+
+    /// Returns the text that reads the inbox of `place` from its link. `written` is the text that denotes `place`.
+    fn receive(&self, link: &Link, place: &Place<'a>, written: Span) -> Result<Text, Inline<'a>> {
+        let is_unchanged = matches!(place.path[..], [Segment::Index(_)]) && link.depth() == 1;
+        let is_own =
+            contains(self.statement.syntax.span, written) && self.algorithm().slice(written) != "@";
+        if is_unchanged && is_own {
+            return Ok(Text::copy(written));
+        }
+
+        self.context.require_visible(place.root)?;
+        let index = match link.address {
+            Address::Indices(_) => self.context.indices(&place.path[..link.depth()])?,
+            Address::Receiver(_) | Address::Field(_) => Text::from("self"),
+        };
+        Ok(text![&*link.name, "[", index, "]"])
+    }
+
+    /// Returns the call of the macro that waits until the buffer of `place` has a message.
+    fn wait(&self, link: &Link, place: &Place<'a>) -> Result<Text, Inline<'a>> {
+        self.context.require_visible(place.root)?;
+        let inbox = &place.path[..link.depth()];
+        let indices = self.context.indices(inbox)?;
+        let is_tuple = matches!(inbox, [Segment::Index(list)] if list.len() > 1);
+        let argument = if is_tuple {
+            text!["<<", indices, ">>"]
+        } else {
+            indices
+        };
+        Ok(text![&*link.peek_macro, "(", argument, ")"])
+    }
+
+    /// Replaces each look at the head of a queue with the read of its link.
+    fn head_reads(&self) -> Result<Vec<(Span, Text)>, Inline<'a>> {
+        let mut parts = Vec::new();
+        for (link, read) in self.link_reads() {
+            if link.has_buffer() || !is_head(self.resolver, link, read) {
+                continue;
+            }
+
+            let inbox = read.place.truncated(link.depth());
+            let (span, written) = if read.place.path.len() == link.depth() {
+                (read.span, read.operand)
+            } else {
+                // The message is `queue[1]`, and the expression may go on to select a part of it.
+                let first = self
+                    .algorithm()
+                    .tokens(read.operand)
+                    .iter()
+                    .find(|it| it.kind == TokenKind::Word);
+                let root = first.map_or(read.operand, |token| token.span);
+                self.require_own(read.place.root)?;
+                let span = |count| self.algorithm().path_span(root, count).unwrap_or(read.span);
+                (span(link.depth() + 1), span(link.depth()))
+            };
+            self.require_own(span)?;
+            parts.push((span, self.receive(link, &inbox, written)?));
+        }
+        Ok(parts)
+    }
+
+    /// Returns the waits for the queues whose heads the statement uses without an earlier guard.
+    fn missing_waits(&self) -> Result<Vec<Text>, Inline<'a>> {
+        let mut waits = Vec::new();
+        let mut inboxes = Vec::new();
+        for link in self.roles.links() {
+            if !matches!(&link.receive, Receive::Peek { unguarded } if unguarded.contains(&self.statement.id))
+            {
+                continue;
+            }
+            let read = receives::reads(link, self.statement)
+                .into_iter()
+                .map(|it| &it.place);
+            let taken = receives::removals(link, self.statement)
+                .into_iter()
+                .map(|it| &it.place);
+            for place in read.chain(taken) {
+                let inbox = (
+                    link.variable,
+                    self.resolver.path_key(&place.path[..link.depth()]),
+                );
+                if !inboxes.contains(&inbox) {
+                    inboxes.push(inbox);
+                    waits.push(self.wait(link, place)?);
+                }
+            }
+        }
+        Ok(waits)
+    }
+
+    /// Removes the conjuncts of an `await` that an access to a link implies, or turns them into waits.
+    fn guards(&self, condition: &'a Expr) -> Result<Option<Vec<Text>>, Inline<'a>> {
+        let is_bulleted = self.algorithm().slice(condition.span).starts_with("/\\");
+        let awaited = |kept: &mut Vec<Text>| {
+            let (bullet, separator) = if is_bulleted && kept.len() > 1 {
+                ("/\\ ", "\n      /\\ ")
+            } else {
+                ("", " /\\ ")
+            };
+            (!kept.is_empty())
+                .then(|| text!["await ", bullet, Text::joined(kept.drain(..), separator)])
+        };
+
+        let mut statements = Vec::new();
+        let mut kept = Vec::new();
+        let mut is_changed = false;
+        for conjunct in conjuncts(condition) {
+            let read = self
+                .statement
+                .reads
+                .iter()
+                .find(|read| read.span == conjunct.span);
+            let guard = read.and_then(|read| Some((self.roles.link(read.place.variable)?, read)));
+            match guard {
+                Some((link, read))
+                    if link.capacity.is_some() && matches!(read.kind, ReadKind::Room(_)) => {}
+                Some((link, read)) if is_guard(link, read) && !link.has_buffer() => {}
+                Some((link, read))
+                    if is_guard(link, read) && matches!(link.receive, Receive::Peek { .. }) =>
+                {
+                    statements.extend(awaited(&mut kept));
+                    statements.push(self.wait(link, &read.place)?);
+                }
+                _ => {
+                    kept.push(Text::copy(conjunct.span));
+                    continue;
+                }
+            }
+            is_changed = true;
+        }
+        statements.extend(awaited(&mut kept));
+        Ok(is_changed.then_some(statements))
+    }
+
+    fn bindings(
+        &self,
+        bindings: &'a [WithBinding],
+        body: &'a Stmt,
+    ) -> Result<Vec<(Span, Text)>, Inline<'a>> {
+        let mut parts = Vec::new();
+        for (link, read) in self.link_reads() {
+            match (&read.kind, &link.receive) {
+                (ReadKind::Element(binding), Receive::Direct { .. })
+                    if read.place.path.len() == link.depth() =>
+                {
+                    let chosen = text![
+                        &*binding.name.text,
+                        " = ",
+                        self.receive(link, &read.place, read.operand)?
+                    ];
+                    parts.push((binding.name.span.to(read.span), chosen));
+                }
+                (ReadKind::Choice(candidates), Receive::Direct { .. } | Receive::Peek { .. })
+                    if is_guard(link, read) =>
+                {
+                    parts.push((read.span, Text::copy(candidates.span)));
+                    if link.has_buffer() {
+                        parts.extend(prepended(self.wait(link, &read.place)?, body));
+                    }
+                }
+                _ => {}
+            }
+        }
+
+        // The updates that a name held are made where the name is assigned.
+        let is_alias = |binding: &WithBinding| {
+            let mut aliases = self.statement.aliases.iter();
+            aliases.any(|(alias, variable)| {
+                alias.name.span == binding.name.span && self.is_split(*variable)
+            })
+        };
+        let span = |binding: &WithBinding| {
+            binding
+                .name
+                .span
+                .to(initializer(&binding.initial).map_or(binding.name.span, |it| it.span))
+        };
+        if bindings.iter().all(is_alias) {
+            let header = Span {
+                start: self.statement.syntax.span.start,
+                end: body.span.start,
+            };
+            parts.push((header, Text::from("")));
+            return Ok(parts);
+        }
+        let first_kept = bindings
+            .iter()
+            .position(|it| !is_alias(it))
+            .unwrap_or_default();
+        for (position, binding) in bindings.iter().enumerate().filter(|(_, it)| is_alias(it)) {
+            let removed = if position < first_kept {
+                Span {
+                    start: span(binding).start,
+                    end: span(&bindings[position + 1]).start,
+                }
+            } else {
+                Span {
+                    start: span(&bindings[position - 1]).end,
+                    end: span(binding).end,
+                }
+            };
+            parts.push((removed, Text::from("")));
+        }
+        Ok(parts)
+    }
+
+    /// Returns `true` if the processes get the entries of `variable`, and not the whole.
+    fn is_split(&self, variable: Symbol) -> bool {
+        matches!(
+            self.roles.of(variable),
+            Some(Role::Link(_) | Role::Private { is_indexed: true })
+        )
+    }
+
+    fn needs_rewrite(&self, update: &Update<'a>) -> bool {
+        if matches!(
+            self.roles.of(update.place.variable),
+            Some(Role::MessageSet { .. })
+        ) {
+            // The macro recognizes a send only by the form `msgs := msgs \cup e`.
+            let base = Scope::default()
+                .node(update.value)
+                .as_infix(Op::Union)
+                .map(|(base, _)| base);
+            let is_plain = base.is_some_and(|base| {
+                base.is_name(update.target.name.text) || matches!(base.expr.kind, ExprKind::At)
+            });
+            return !is_plain;
+        }
+
+        let link = self.roles.link(update.place.variable);
+        let uses_link = link.is_some_and(|link| {
+            !link.has_buffer() || update.effects.iter().any(|it| link.is_send(it))
+        });
+        let is_whole = update.place.path.is_empty() && link.is_none_or(|link| link.depth() > 0);
+        uses_link || self.is_split(update.place.variable) && is_whole
+    }
+
+    /// Returns the sends of an assignment statement, followed by what remains of it.
+    fn assignments(
+        &self,
+        assignments: &'a [(AssignmentTarget, Expr)],
+    ) -> Result<Option<Vec<Text>>, Inline<'a>> {
+        let updates = &self.statement.updates;
+        if !updates.iter().any(|update| self.needs_rewrite(update)) {
+            return Ok(None);
+        }
+
+        // All values are those from before the statement. A send changes nothing that the rest can read, so it goes first.
+        let mut statements = Vec::new();
+        let mut simultaneous = Vec::new();
+        let mut later = Vec::new();
+        for (target, value) in assignments {
+            let update = updates
+                .iter()
+                .find(|update| update.target.span == target.span);
+            let Some(update) = update.filter(|update| self.needs_rewrite(update)) else {
+                simultaneous.push(Text::copy(target.span.to(value.span)));
+                continue;
+            };
+
+            let link = self.roles.link(update.place.variable);
+            for (position, effect) in update.effects.iter().enumerate() {
+                match link {
+                    Some(link) if link.is_send(effect) => {
+                        statements.push(self.sends(link).statement(update, effect)?)
+                    }
+                    Some(link) if !link.has_buffer() => {
+                        statements.extend(self.discard(link, update, effect)?)
+                    }
+                    _ => {
+                        let is_local = |it: &&Effect<'a>| link.is_none_or(|link| !link.is_send(it));
+                        let mut earlier = update.effects[..position].iter().filter(is_local);
+                        let is_repeated =
+                            earlier.any(|it| self.resolver.is_same_place(&it.place, &effect.place));
+                        let assignment = self.local_assignment(effect)?;
+                        if is_repeated || !effect.conditions.is_empty() {
+                            later.push(super::sends::conditional(
+                                self.context,
+                                effect,
+                                assignment,
+                            )?);
+                        } else {
+                            simultaneous.push(assignment);
+                        }
+                    }
+                }
+            }
+        }
+
+        if !simultaneous.is_empty() {
+            statements.push(Text::joined(simultaneous, " || "));
+        }
+        statements.extend(later);
+        Ok(Some(statements))
+    }
+
+    fn sends(&self, link: &'r Link) -> Sends<'r, 'a> {
+        Sends {
+            link,
+            resolver: self.resolver,
+            context: self.context,
+            names: self.names,
+            set_to_sequence: &self.roles.set_to_sequence,
+        }
+    }
+
+    /// Returns the read that replaces the removal of a message which nothing else has read.
+    fn discard(
+        &self,
+        link: &Link,
+        update: &Update<'a>,
+        effect: &Effect<'a>,
+    ) -> Result<Option<Text>, Inline<'a>> {
+        if !matches!(&link.receive, Receive::Direct { discards } if discards.contains(&self.statement.id))
+        {
+            return Ok(None);
+        }
+        let is_target = update.place.path.len() == effect.place.path.len();
+        let written = if is_target {
+            update.target.span
+        } else {
+            Span::default()
+        };
+        let name = self.names.bound(&["received", "ignored"]);
+        Ok(Some(text![
+            "with (",
+            name,
+            " = ",
+            self.receive(link, &effect.place, written)?,
+            ") { skip; }"
+        ]))
+    }
+
+    fn local_assignment(&self, effect: &Effect<'a>) -> Result<Text, Inline<'a>> {
+        let context = self.context;
+
+        // `pcal.trans` defines `@` only for a part of a variable.
+        let old = if effect.place.path.is_empty() {
+            &effect.place.variable
+        } else {
+            "@"
+        };
+        let value = match &effect.change {
+            Change::Add(Collection::Queue, element) => {
+                text!["Append(", old, ", ", context.expr(element)?, ")"]
+            }
+            Change::Add(Collection::Set, element) => {
+                text![old, " \\cup {", context.expr(element)?, "}"]
+            }
+            Change::Add(Collection::Bag, element) => {
+                text![old, " (+) SetToBag({", context.expr(element)?, "})"]
+            }
+            Change::AddAll(collection, more) => {
+                text![old, " ", collection.union(), " ", context.operand(more)?]
+            }
+            Change::Take => text!["Tail(", old, ")"],
+            Change::Remove(Collection::Bag, removed) => {
+                text![old, " (-) ", context.operand(removed)?]
+            }
+            Change::Remove(Collection::Set | Collection::Queue, removed) => {
+                text![old, " \\ ", context.operand(removed)?]
+            }
+            Change::Replace(value) => context.expr(value)?,
+        };
+        Ok(text![
+            context.place(effect.place.variable, &effect.place)?,
+            " := ",
+            value
+        ])
+    }
+}
+
+/// Returns the insertions that make `new` the first statement of `body`.
+fn prepended(new: Text, body: &Stmt) -> Vec<(Span, Text)> {
+    match &body.kind {
+        StmtKind::Block(list) if !list.is_empty() => {
+            vec![(Span::empty_at(list[0].span.start), text![new, ";\n"])]
+        }
+        _ => vec![
+            (Span::empty_at(body.span.start), text!["{ ", new, "; "]),
+            (Span::empty_at(body.span.end), Text::from("; }")),
+        ],
+    }
+}

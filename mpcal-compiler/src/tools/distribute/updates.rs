@@ -1,0 +1,345 @@
+//! The effects of an assignment to a global variable, such as "append to the queue of `p`".
+//!
+//! The assigned value is taken apart as far as it derives from the variable's old value, so `q[p] := Append(@, m)` and
+//! `q := Send(q, p, m)` have the same effect. An effect without a pattern replaces its place.
+
+use super::node::{Meaning, Node, Place, Resolver, Segment};
+use crate::base::operators::Op;
+use crate::base::symbol::Symbol;
+use crate::syntax::ast::{Binding, ExprKind, PathSegment};
+
+/// The depth to which a value is taken apart. It ends the unfolding of a recursive operator.
+const MAX_DEPTH: usize = 24;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Collection {
+    Queue,
+    Set,
+    Bag,
+}
+
+impl Collection {
+    /// Returns the operator that joins two collections.
+    pub(super) fn union(self) -> &'static str {
+        match self {
+            Self::Queue => "\\o",
+            Self::Set => "\\cup",
+            Self::Bag => "(+)",
+        }
+    }
+
+    /// Returns the union of the disjoint sets or bags that `{elements}` lists.
+    pub(super) fn big_union(self, elements: &str) -> String {
+        if self == Self::Bag {
+            format!("BagUnion({{{elements}}})")
+        } else {
+            format!("(UNION {{{elements}}})")
+        }
+    }
+}
+
+#[derive(Clone)]
+pub(super) struct Effect<'a> {
+    pub(super) place: Place<'a>,
+    pub(super) change: Change<'a>,
+    /// The function constructors around the effect, which apply it at each index of their domains.
+    pub(super) loops: Vec<&'a Binding>,
+    /// The conditions of `IF` around the effect, each with the value that it must have.
+    pub(super) conditions: Vec<(Node<'a>, bool)>,
+}
+
+#[derive(Clone)]
+pub(super) enum Change<'a> {
+    Add(Collection, Node<'a>),
+    /// The addition of all elements of a collection.
+    AddAll(Collection, Node<'a>),
+    /// The removal of a queue's head.
+    Take,
+    /// The removal of all elements of a set or a bag.
+    Remove(Collection, Node<'a>),
+    Replace(Node<'a>),
+}
+
+impl<'a> Effect<'a> {
+    fn new(place: &Place<'a>, change: Change<'a>) -> Self {
+        Self {
+            place: place.clone(),
+            change,
+            loops: Vec::new(),
+            conditions: Vec::new(),
+        }
+    }
+
+    /// Returns the kind of collection to which the effect adds, or `None` if it does something else.
+    pub(super) fn addition(&self) -> Option<Collection> {
+        match self.change {
+            Change::Add(collection, _) | Change::AddAll(collection, _) => Some(collection),
+            Change::Take | Change::Remove(..) | Change::Replace(_) => None,
+        }
+    }
+
+    /// Returns the expressions that the effect evaluates, apart from the old value of its place.
+    pub(super) fn operands(&self) -> Vec<Node<'a>> {
+        let mut operands: Vec<_> = self.conditions.iter().map(|(c, _)| c.clone()).collect();
+        for segment in &self.place.path {
+            if let Segment::Index(indices) = segment {
+                operands.extend(indices.iter().cloned());
+            }
+        }
+        match &self.change {
+            Change::Add(_, node)
+            | Change::AddAll(_, node)
+            | Change::Remove(_, node)
+            | Change::Replace(node) => operands.push(node.clone()),
+            Change::Take => {}
+        }
+        operands
+    }
+}
+
+/// Returns the effects of assigning `value` to `place`, in order.
+pub(super) fn effects<'a>(
+    resolver: Resolver<'a>,
+    place: &Place<'a>,
+    value: &Node<'a>,
+) -> Vec<Effect<'a>> {
+    Decomposition { resolver, depth: 0 }.effects(place, value)
+}
+
+/// Returns the global variable if `value` is all of it with some entries changed, as in `[msgs EXCEPT ![self] = {}]`.
+pub(super) fn updated_variable<'a>(resolver: Resolver<'a>, value: &Node<'a>) -> Option<Symbol> {
+    let mut node = resolver.unfold(value);
+    for _ in 0..MAX_DEPTH {
+        let ExprKind::Except(base, _) = &node.expr.kind else {
+            return None;
+        };
+        node = resolver.unfold(&node.child(base));
+        if let Some(place) = resolver.place(&node) {
+            return place.path.is_empty().then_some(place.variable);
+        }
+    }
+    None
+}
+
+#[derive(Clone, Copy)]
+struct Decomposition<'a> {
+    resolver: Resolver<'a>,
+    depth: usize,
+}
+
+impl<'a> Decomposition<'a> {
+    fn effects(self, place: &Place<'a>, value: &Node<'a>) -> Vec<Effect<'a>> {
+        self.derived(place, value)
+            .unwrap_or_else(|| vec![Effect::new(place, Change::Replace(value.clone()))])
+    }
+
+    /// Returns the effects that turn the old value of `place` into `value`, or `None` if `value` is no update of it.
+    fn derived(mut self, place: &Place<'a>, value: &Node<'a>) -> Option<Vec<Effect<'a>>> {
+        self.depth += 1;
+        if self.depth > MAX_DEPTH {
+            return None;
+        }
+
+        let value = self.resolver.unfold(value);
+        if let Some(found) = self.resolver.place(&value) {
+            return self.resolver.is_same_place(place, &found).then(Vec::new);
+        }
+        match &value.expr.kind {
+            ExprKind::Except(base, clauses) => {
+                let mut effects = self.derived(place, &value.child(base))?;
+                for (path, new) in clauses {
+                    effects.extend(self.clause(place, path, &value.child(new)));
+                }
+                Some(effects)
+            }
+            ExprKind::Function(bindings, body) => {
+                self.function(place, bindings, &value.child(body))
+            }
+            ExprKind::If(condition, then, otherwise) => {
+                let mut effects = Vec::new();
+                for (branch, holds) in [(then, true), (otherwise, false)] {
+                    let condition = (value.child(condition), holds);
+                    effects.extend(guarded(
+                        self.derived(place, &value.child(branch))?,
+                        &condition,
+                    ));
+                }
+                Some(effects)
+            }
+            _ => self.operation(place, &value),
+        }
+    }
+
+    fn clause(self, place: &Place<'a>, path: &'a [PathSegment], new: &Node<'a>) -> Vec<Effect<'a>> {
+        let part = place.extended(path.iter().map(|segment| new.scope.segment(segment)));
+        let new = new.scope.with_old_value(part.clone()).node(new.expr);
+        self.effects(&part, &new)
+    }
+
+    /// Takes apart `[n \in S |-> body]`, where `S` is taken to be the domain of `place`.
+    fn function(
+        self,
+        place: &Place<'a>,
+        bindings: &'a [Binding],
+        body: &Node<'a>,
+    ) -> Option<Vec<Effect<'a>>> {
+        let scope = body.scope.with_bindings(bindings);
+        let index = self.own_entry(place, bindings, &scope.node(body.expr))?;
+        let entry = place.extended([index]);
+
+        // `IF n = p THEN … ELSE …` updates the single entry `p`.
+        let mut effects = Vec::new();
+        let mut excluded = Vec::new();
+        let mut rest = self.resolver.unfold(&scope.node(body.expr));
+        while let (ExprKind::If(condition, then, otherwise), [binding]) =
+            (&rest.expr.kind, bindings)
+        {
+            let condition = rest.child(condition);
+            let Some(target) = self.single_index(binding, &condition) else {
+                break;
+            };
+
+            let name = binding.names[0].text;
+            let scope = rest.scope.with(name, Meaning::Substituted(target.clone()));
+            let single = place.extended([Segment::Index(vec![target])]);
+            let found = self.effects(&single, &scope.node(then));
+            let rebound = |(c, _): &(Node<'a>, bool)| (scope.node(c.expr), false);
+            effects.extend(
+                excluded
+                    .iter()
+                    .map(rebound)
+                    .fold(found, |all, c| guarded(all, &c)),
+            );
+
+            excluded.push((condition, false));
+            rest = self.resolver.unfold(&rest.child(otherwise));
+        }
+
+        let others = excluded.iter().fold(self.derived(&entry, &rest)?, guarded);
+        for mut effect in others {
+            effect.loops.splice(0..0, bindings);
+            effects.push(effect);
+        }
+        Some(effects)
+    }
+
+    /// Returns the index with which `body` reads the entry of `place` at the names of `bindings`.
+    fn own_entry(
+        self,
+        place: &Place<'a>,
+        bindings: &[Binding],
+        body: &Node<'a>,
+    ) -> Option<Segment<'a>> {
+        let names = bindings.iter().flat_map(|binding| &binding.names);
+        let names: Vec<_> = names.map(|name| name.text.to_string()).collect();
+        let expected = format!("[{}]", names.join(", "));
+
+        let mut todo = vec![body.clone()];
+        for _ in 0..MAX_DEPTH * MAX_DEPTH {
+            let node = self.resolver.unfold(&todo.pop()?);
+            let Some(found) = self.resolver.place(&node) else {
+                todo.extend(super::accesses::children(&node));
+                continue;
+            };
+            let Some(index) = found.path.get(place.path.len()) else {
+                continue;
+            };
+            let is_entry = self.resolver.path_key(std::slice::from_ref(index)) == expected;
+            if is_entry
+                && self
+                    .resolver
+                    .is_same_place(place, &found.truncated(place.path.len()))
+            {
+                return Some(index.clone());
+            }
+        }
+        None
+    }
+
+    /// Returns `p` if `condition` is `n = p`, where `binding` binds `n` alone.
+    fn single_index(self, binding: &Binding, condition: &Node<'a>) -> Option<Node<'a>> {
+        let ([name], false) = (&binding.names[..], binding.tuple) else {
+            return None;
+        };
+        let (left, right) = condition.as_infix(Op::Equal)?;
+        let other = [(&left, &right), (&right, &left)]
+            .into_iter()
+            .find_map(|(one, other)| one.is_name(name.text).then_some(other))?;
+
+        let references = self.resolver.algorithm.references(other.expr.span);
+        let is_free = references.iter().all(|(found, _)| *found != name.text);
+        is_free.then(|| other.clone())
+    }
+
+    fn operation(self, place: &Place<'a>, value: &Node<'a>) -> Option<Vec<Effect<'a>>> {
+        for (base, changes) in self.readings(value) {
+            if let Some(mut effects) = self.derived(place, &base) {
+                effects.extend(changes.into_iter().map(|change| Effect::new(place, change)));
+                return Some(effects);
+            }
+        }
+        None
+    }
+
+    /// Returns the ways to read `value` as a collection with changes.
+    fn readings(self, value: &Node<'a>) -> Vec<(Node<'a>, Vec<Change<'a>>)> {
+        let mut readings = Vec::new();
+        if let Some([queue, message]) = value.as_call("Append") {
+            readings.push((queue, vec![Change::Add(Collection::Queue, message)]));
+        }
+        if let Some([bag, message]) = value.as_call("BagAdd") {
+            readings.push((bag, vec![Change::Add(Collection::Bag, message)]));
+        }
+        if let Some([queue]) = value.as_call("Tail") {
+            readings.push((queue, vec![Change::Take]));
+        }
+        if let Some([queue, from, to]) = value.as_call("SubSeq") {
+            let is_end = |[of]: [Node<'a>; 1]| self.resolver.key(&of) == self.resolver.key(&queue);
+            if from.is_number(2) && to.as_call("Len").is_some_and(is_end) {
+                readings.push((queue, vec![Change::Take]));
+            }
+        }
+
+        if let Some((queue, more)) = value.as_infix(Op::Concat) {
+            readings.push((queue, additions(Collection::Queue, &more)));
+        }
+        for (op, collection) in [(Op::Union, Collection::Set), (Op::BagPlus, Collection::Bag)] {
+            if let Some((left, right)) = value.as_infix(op) {
+                readings.push((left.clone(), additions(collection, &right)));
+                readings.push((right, additions(collection, &left)));
+            }
+        }
+        for (op, collection) in [
+            (Op::Difference, Collection::Set),
+            (Op::BagMinus, Collection::Bag),
+        ] {
+            if let Some((base, removed)) = value.as_infix(op) {
+                readings.push((base, vec![Change::Remove(collection, removed)]));
+            }
+        }
+        readings
+    }
+}
+
+/// Returns the changes that add the elements of `added`: one for each element if they are listed.
+fn additions<'a>(collection: Collection, added: &Node<'a>) -> Vec<Change<'a>> {
+    let listed = match added.argument().as_call("SetToBag") {
+        Some([set]) => set.argument(),
+        None => added.argument(),
+    };
+    match &listed.expr.kind {
+        // The elements of `{a, b}` may be equal, but a receiver's set merges them again.
+        ExprKind::Tuple(items) | ExprKind::Set(items) => {
+            let add = |item| Change::Add(collection, listed.child(item));
+            items.iter().map(add).collect()
+        }
+        _ => vec![Change::AddAll(collection, added.clone())],
+    }
+}
+
+fn guarded<'a>(mut effects: Vec<Effect<'a>>, condition: &(Node<'a>, bool)) -> Vec<Effect<'a>> {
+    for effect in &mut effects {
+        effect.conditions.insert(0, condition.clone());
+    }
+    effects
+}
