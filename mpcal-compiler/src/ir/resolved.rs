@@ -140,6 +140,8 @@ pub struct Model {
     pub(crate) open_sets: Vec<ConstantId>,
     /// The global variables that are annotated with `@history`.
     pub(crate) history: Vec<VariableId>,
+    /// The history variables and the parameters that generated code lacks. Erasure leaves their declarations in place.
+    pub(crate) erased: Vec<VariableId>,
     /// The state of processes that mapping macros read.
     pub(crate) observed: super::observed::ObservedState,
     /// The reads of global variables that operators make for archetypes.

@@ -42,6 +42,10 @@ pub(crate) fn erase_history(Trees { model, normal }: &mut Trees) {
         model.variables[variable.index()].initial = Initial::None;
     }
     clear_unused_operators(model, normal, &used);
+
+    let variables = (0..model.variables.len() as u32).map(VariableId);
+    let is_erased = |id: &VariableId| slice.has_parameter(*id) || slice.referent(*id).is_some();
+    model.erased = variables.filter(is_erased).collect();
 }
 
 /// Empties each of the formerly `used` operators that has lost its last use, so that it adds no type to the program.

@@ -15,7 +15,7 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::edition::Edition;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::ir::resolved::{ConstantId, Expr, Initial, Model};
+use crate::ir::resolved::{ConstantId, Expr, Initial, Model, VariableId};
 use crate::ir::types::Type;
 use crate::middle::infer::{TypedModel, Types};
 use crate::middle::plan::terms::children;
@@ -38,9 +38,10 @@ fn warning(span: Span, subject: &str) -> Diagnostic {
 
 /// Returns the declarations of the variables whose types contain `Value`.
 fn dynamic_variables(model: &Model, types: &Types) -> Vec<(Span, Symbol)> {
-    let all = model.variables.iter().zip(&types.variables);
-    let dynamic = all.filter(|(_, t)| t.has_value(&types.records));
-    dynamic.map(|(v, _)| (v.span, v.name)).collect()
+    let all = (0..).map(VariableId).zip(&types.variables);
+    let dynamic = all.filter(|(id, t)| t.has_value(&types.records) && !model.erased.contains(id));
+    let variables = dynamic.map(|(id, _)| model.variable(id));
+    variables.map(|v| (v.span, v.name)).collect()
 }
 
 fn warn_dynamic_declarations(model: &Model, types: &Types, out: &mut Diagnostics) {
