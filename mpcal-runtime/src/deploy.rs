@@ -33,6 +33,7 @@ mod aliasing;
 mod backup;
 mod choices;
 mod cluster;
+mod custom_inboxes;
 mod definition;
 mod embedded;
 mod error;

@@ -46,15 +46,30 @@ impl NodeCore {
         &self,
         variable: &str,
         delivery: Delivery,
+        is_synchronous: bool,
         settings: &ResourceSettings,
     ) -> Result<Mailboxes<K, M>> {
         let mailboxes = self.shared(&link_name(variable), || {
             let types = MailboxTypes::of::<K, M>();
-            let erased = self.open_link(types, ToValue::of::<M>(), variable, delivery, settings)?;
+            let to_value = ToValue::of::<M>();
+            let erased = self.open_link(
+                types,
+                to_value,
+                variable,
+                delivery,
+                is_synchronous,
+                settings,
+            )?;
             Ok::<_, Error>(Mailboxes::<K, M>::of(erased, None))
         })?;
 
         check_delivery(variable, mailboxes.delivery(), delivery)?;
+        if mailboxes.erased().is_synchronous() != is_synchronous {
+            return Err(Error::new(format!(
+                "only some parameters over `{variable}` have synchronous mailboxes: call `synchronous_mailboxes` in \
+                 all their bindings, or in none"
+            )));
+        }
         Ok(mailboxes)
     }
 
@@ -64,6 +79,7 @@ impl NodeCore {
         to_value: ToValue,
         variable: &str,
         delivery: Delivery,
+        is_synchronous: bool,
         settings: &ResourceSettings,
     ) -> Result<Arc<AnyMailboxes>> {
         let fixed = self.fixed_receivers(variable, delivery)?;
@@ -91,6 +107,9 @@ impl NodeCore {
         link_settings.model_name(self.model.to_owned());
         link_settings.accept_other_versions(self.cluster.settings.accept_other_versions);
         link_settings.link_limits(settings.max_message.unwrap_or(0));
+        if is_synchronous {
+            link_settings.synchronous();
+        }
         if delivery == Delivery::Durable {
             link_settings.durable(&self.wal()?, &self.stored_name(variable, None)?);
         }

@@ -817,14 +817,37 @@ impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
         Ok(queue)
     }
 
-    /// Returns the node's mailboxes for the parameter's variable, with an inbox for each local process that uses the
-    /// variable.
+    /// Returns the node's mailboxes for the parameter's variable, with the inboxes that its processes read.
     ///
     /// # Errors
-    /// Fails if the mailboxes cannot be opened, or if they are open with other types or another delivery.
+    /// Fails if the mailboxes cannot be opened, if they are open with other types or another delivery, or if the
+    /// process reads an inbox that is on another node.
     pub fn mailboxes<K: Data, M: Data>(&self, delivery: Delivery) -> Result<Mailboxes<K, M>> {
-        self.core()
-            .mailboxes(self.target.channel(), delivery, &self.settings())
+        self.open_mailboxes(delivery, false)
+    }
+
+    /// Returns reliable [mailboxes](Self::mailboxes) whose inboxes have the order of a single queue, because
+    /// [sends are synchronous](crate::resource::MailboxesBuilder::synchronous).
+    ///
+    /// # Errors
+    /// Fails in the same cases as [`mailboxes`](Self::mailboxes).
+    pub fn synchronous_mailboxes<K: Data, M: Data>(&self) -> Result<Mailboxes<K, M>> {
+        self.open_mailboxes(Delivery::Reliable, true)
+    }
+
+    fn open_mailboxes<K: Data, M: Data>(
+        &self,
+        delivery: Delivery,
+        is_synchronous: bool,
+    ) -> Result<Mailboxes<K, M>> {
+        let core = self.core();
+        core.check_inboxes(&self.target, |index| K::from_value(index).is_ok())?;
+        core.mailboxes(
+            self.target.channel(),
+            delivery,
+            is_synchronous,
+            &self.settings(),
+        )
     }
 
     /// Returns a failure detector for the processes `ids`.

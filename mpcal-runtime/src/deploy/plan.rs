@@ -9,6 +9,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use super::aliasing::Alias;
 use super::choices::Choices;
 use super::cluster::{name_with_id, NodeSpec, ResourceSettings, Settings};
+use super::custom_inboxes::CustomInboxes;
 use super::embedded::EmbeddedModel;
 use super::error::{list, Error, Result};
 use super::links::LinkPlan;
@@ -37,6 +38,8 @@ pub(super) struct Plan {
     pub(super) members: BTreeMap<&'static str, BTreeSet<usize>>,
     /// The standard links, by their variables.
     pub(super) links: BTreeMap<&'static str, LinkPlan>,
+    /// The reads of the variables whose resources the program binds.
+    pub(super) custom_inboxes: BTreeMap<&'static str, CustomInboxes>,
     /// The ids that each standard failure detector watches, by its process and its variable.
     pub(super) detectors: BTreeMap<(usize, String), Vec<Value>>,
     /// For each name under which a resource can be configured, the settings that have an effect.
@@ -445,6 +448,9 @@ impl Plan {
             {
                 receivers.entry(index.clone()).or_insert(*reader);
             }
+        }
+        for (index, process) in self.custom_receivers(variable) {
+            receivers.entry(index).or_insert(process);
         }
         for process in self.members.get(variable).into_iter().flatten() {
             receivers

@@ -6,6 +6,7 @@
 
 mod adapters;
 mod clients;
+mod custom_inboxes;
 mod initial;
 mod links;
 mod locals;
@@ -33,6 +34,7 @@ pub use self::variables::Variable;
 use super::aliasing::{Alias, Provider};
 use super::choices::Setters;
 use super::cluster::ResourceSettings;
+use super::custom_inboxes::Reads;
 use super::error::{BoxError, Error, Result};
 use super::library::{LibraryResource, ResourceContext};
 use super::node::{NodeCore, Target, FINAL_STATE};
@@ -322,6 +324,7 @@ impl<'a> ProcessWiring<'_, 'a> {
             name: self.name,
             id: self.id.clone(),
             keys: None,
+            reads: None,
             domain: Vec::new(),
             provider: Provider::Standard,
             is_written: false,
@@ -393,6 +396,8 @@ struct Usage {
     id: Value,
     /// The values of the first index that the process uses, or `None` if they are known only when it runs.
     keys: Option<Vec<Value>>,
+    /// The indices that the process reads, if the parameter has the user's own macro and may be a queue.
+    reads: Option<Reads>,
     /// The domain of the variable's initial value, if the resource depends on it.
     domain: Vec<Value>,
     /// The source of the default resource.
@@ -439,6 +444,7 @@ impl Usage {
             (Mode::Survey(plan), Some(_)) => {
                 self.alias(plan, Provider::Program);
                 self.survey_custom(plan);
+                self.survey_reads(plan);
                 Supplier::Survey
             }
             (Mode::Start(start), None) => Supplier::Default(start),

@@ -1,6 +1,7 @@
 //! The transaction handle through which a critical section accesses shared state and makes choices.
 
 mod pick;
+mod queue_order;
 mod subsets;
 
 use std::future::poll_fn;
@@ -66,6 +67,8 @@ pub struct Section {
     recorder: Option<Box<Recorder>>,
     /// The reads and writes of the current attempt, if the host [observes](host::Host::observes_effects) them.
     pub(crate) observed: Option<Vec<Access>>,
+    /// The current attempt's accesses to synchronous mailboxes.
+    pub(crate) queue_order: queue_order::QueueOrder,
     /// The reasons why the paths of the current step are blocked, if a probe has asked for them.
     pub(crate) explanation: Option<Box<Explanation>>,
 }
@@ -91,6 +94,7 @@ impl Section {
             barrier: FlushBarrier::default(),
             recorder: None,
             observed: None,
+            queue_order: Default::default(),
             explanation: None,
         }
     }
@@ -250,6 +254,7 @@ impl Section {
     fn discard_output(&mut self) {
         self.prints.clear();
         self.on_commit.clear();
+        self.queue_order = Default::default();
     }
 
     /// Starts executing the critical section at `label`. If the section blocks, it is retried with each combination of
@@ -289,6 +294,7 @@ impl Section {
     }
 
     pub(crate) fn poll_pre_commit(&mut self, cx: &mut Context<'_>) -> Poll<StepResult<()>> {
+        self.queue_order.check()?;
         self.footprint.poll_pre_commit(&self.barrier, cx)
     }
 
@@ -341,6 +347,7 @@ impl Section {
             return Err(abort);
         }
         self.chooser.committed();
+        self.queue_order = Default::default();
         while let Some(observer) = self.on_commit.pop() {
             observer();
         }

@@ -10,6 +10,7 @@
 mod api;
 mod choices;
 mod constants;
+mod custom_inboxes;
 mod initial;
 mod links;
 mod requests;
@@ -105,6 +106,8 @@ struct Slot<'m> {
     accesses: Vec<Access<'m>>,
     /// The calls that declare the distinct entries that the process uses, or `None` if an index is not fixed.
     keys: Option<Vec<TokenStream>>,
+    /// The calls that declare the reads of a parameter to which the program may bind mailboxes.
+    receives: Vec<TokenStream>,
     /// The `NAME` of the `bind_NAME` method.
     binding: String,
 }
@@ -151,11 +154,16 @@ impl Slot<'_> {
 
     /// Returns `true` if the process changes the variable, by a write or by a mapping macro's read.
     fn is_written(&self) -> bool {
-        let mut is_written = self.accesses.iter().any(|access| access.is_write);
+        self.accesses.iter().any(|access| access.is_write) || self.consumes()
+    }
+
+    /// Returns `true` if the mapping macro's read changes the variable.
+    fn consumes(&self) -> bool {
+        let mut assigns = false;
         for step in &self.usage.read {
-            step.each(&mut |step| is_written |= matches!(step, Step::AssignMapped { .. }));
+            step.each(&mut |step| assigns |= matches!(step, Step::AssignMapped { .. }));
         }
-        is_written
+        assigns
     }
 }
 
@@ -331,9 +339,11 @@ impl Emitter<'_> {
                 )?,
                 accesses: stored.accesses.clone(),
                 keys: None,
+                receives: Vec::new(),
                 binding: String::new(),
             };
             slot.keys = self.keys(&slot, stored, &fixed, &scope);
+            slot.receives = self.receives(&slot, &fixed, &scope);
             Some(slot)
         };
         let slots = parameters
@@ -584,7 +594,10 @@ impl Emitter<'_> {
             if let Some(mapping) = slot.mapping {
                 let mapping = &*self.model.mapping_macros[mapping.index()].name;
                 let in_memory = in_memory();
-                return quote!(custom(#mapping, #in_memory));
+                let receives = &slot.receives;
+                let is_queue = !receives.is_empty() && slot.consumes();
+                let inboxes = is_queue.then(|| self.inboxes(instance, slot)).flatten();
+                return quote!(#(#receives)* #inboxes custom(#mapping, #in_memory));
             }
             let is_durable = instance
                 .storage

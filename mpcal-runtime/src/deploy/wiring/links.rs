@@ -125,6 +125,7 @@ impl Usage {
         let mailboxes = start.core.mailboxes(
             self.target.channel(),
             delivery,
+            false,
             &self.target.settings(start.core),
         )?;
         Ok(LinkEnd {
@@ -144,8 +145,17 @@ impl NodeWiring<'_> {
     }
 
     fn declare_inboxes(&mut self, usage: &Usage, initial: &mut dyn FnMut() -> Option<Value>) {
-        if let Some(link) = self.link_plan(usage).filter(|link| link.indices.is_none()) {
-            link.indices = initial().as_ref().map(indices);
+        let Mode::Survey(plan) = &mut self.mode else {
+            return;
+        };
+
+        let channel = usage.target.channel();
+        let known = match usage.reads {
+            Some(_) => &mut plan.custom_inboxes.entry(channel).or_default().indices,
+            None => &mut plan.links.entry(channel).or_default().indices,
+        };
+        if known.is_none() {
+            *known = initial().as_ref().map(indices);
         }
     }
 

@@ -14,7 +14,7 @@ use super::queue::Queue;
 use crate::base::encoding::encoded_size;
 use crate::base::error::{Error, StepResult};
 use crate::host::log_warning;
-use crate::txn::mapping::{Durability, MappingMacro};
+use crate::txn::mapping::{Durability, MappingMacro, PlainVariable};
 use crate::txn::section::Section;
 use crate::value::Data;
 
@@ -210,6 +210,14 @@ impl<T: Data> MappingMacro for Input<T> {
         Err(Error::Resource(message).into())
     }
 }
+
+/// The channel replaces a plain variable that processes only read, and that the application sets before each read.
+#[diagnostic::do_not_recommend]
+impl<T: Data> PlainVariable for Input<T> {}
+
+/// The channel replaces a plain variable that processes only write.
+#[diagnostic::do_not_recommend]
+impl<T: Data> PlainVariable for Output<T> {}
 
 impl<T: Data> MappingMacro for Output<T> {
     type Index = ();

@@ -17,6 +17,12 @@
 //! before the crash may be delivered twice, so a model that allows crashes must tolerate duplicates. If the sender
 //! crashes, its unacknowledged messages are lost.
 //!
+//! # Synchronous sends
+//!
+//! Reliable delivery keeps only each sender's order: a message can be overtaken by one that it has caused, through a
+//! third process. With [`MailboxesBuilder::synchronous`], a step commits only once its message is in the receiver's
+//! inbox, so the mailboxes stand for a mapping macro with a single queue for all senders.
+//!
 //! # Durable delivery
 //!
 //! With [`Mailboxes::durable`], a message is delivered exactly once and in order per sender even if either or both
@@ -116,6 +122,7 @@ pub use self::tls::{Tls, TlsMarking, TlsProfile, TlsValidity, TlsVerifiers};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::io;
+use std::marker::PhantomData;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -410,7 +417,7 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
     /// Returns a read-only resource that reports the number of messages in each local inbox.
     #[must_use]
     pub fn lengths(&self) -> MailboxLengths<K, M> {
-        MailboxLengths(self.clone())
+        MailboxLengths(self.clone(), PhantomData)
     }
 
     /// Waits until every message committed so far has been acknowledged by its receiver.
@@ -564,26 +571,38 @@ impl<K: Data, M: Data> MappingMacro for Mailboxes<K, M> {
 
 /// A read-only resource that reports the number of messages in each inbox on this node.
 ///
-/// Created by [`Mailboxes::lengths`].
-pub struct MailboxLengths<K: Data, M: Message>(Mailboxes<K, M>);
+/// Created by [`Mailboxes::lengths`]. `W` is the type of writes, which all fail.
+pub struct MailboxLengths<K: Data, M: Message, W = i64>(Mailboxes<K, M>, PhantomData<fn(W)>);
 
-impl<K: Data, M: Message> Clone for MailboxLengths<K, M> {
-    fn clone(&self) -> Self {
-        Self(self.0.clone())
+impl<K: Data, M: Message> MailboxLengths<K, M> {
+    /// Gives the resource the write type that a parameter requires. A mapping macro whose write yields `$value` has the
+    /// type of its variable there, even if no process writes.
+    #[must_use]
+    pub fn with_write_type<W>(self) -> MailboxLengths<K, M, W> {
+        MailboxLengths(self.0, PhantomData)
     }
 }
 
-impl<K: Data, M: Data> MappingMacro for MailboxLengths<K, M> {
+impl<K: Data, M: Message, W> Clone for MailboxLengths<K, M, W> {
+    fn clone(&self) -> Self {
+        Self(self.0.clone(), PhantomData)
+    }
+}
+
+impl<K: Data, M: Data, W: Data> MappingMacro for MailboxLengths<K, M, W> {
     type Index = K;
     type Read = i64;
-    type Write = i64;
+    type Write = W;
 
     fn read(&mut self, section: &mut Section, index: &K) -> StepResult<i64> {
         let inbox = self.0.inbox(index)?;
+        if self.0.erased().is_synchronous() {
+            section.queue_order.record_local();
+        }
         Ok(inbox.length(section.stage(inbox)))
     }
 
-    fn write(&mut self, _: &mut Section, index: &K, _: i64) -> StepResult<()> {
+    fn write(&mut self, _: &mut Section, index: &K, _: W) -> StepResult<()> {
         let message = format!(
             "cannot write the length of mailbox {}: it is read-only",
             crate::value::abridged(index)

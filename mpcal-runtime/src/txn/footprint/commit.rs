@@ -137,7 +137,7 @@ pub(super) fn intend(
         .any(|at| *at != decider && entries[*at].decision() != Decision::Here)
     {
         let reason = "a critical section writes a replicated variable and accesses a variable of another set: \
-                      put both variables in one `ReplicatedSet`";
+                      put both variables in one `ReplicatedSet`, and send no synchronous message in the same step";
         return Err(Error::Resource(reason.to_owned()).into());
     }
     let others = touched.iter().filter(|at| **at != decider);

@@ -99,7 +99,7 @@ impl Emitter<'_> {
     }
 
     /// Generates the call that declares the indices of all inboxes: the domain of the link's initial value.
-    fn inboxes(&self, instance: &Instance<'_>, slot: &Slot<'_>) -> Option<TokenStream> {
+    pub(super) fn inboxes(&self, instance: &Instance<'_>, slot: &Slot<'_>) -> Option<TokenStream> {
         let global = slot.global?;
         let Initial::Value(initial) = &self.model.variable(global).initial else {
             return None;

@@ -132,6 +132,18 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
         self
     }
 
+    /// Makes a step commit only once its message is in the receiver's inbox, and block while the receiver is
+    /// unreachable. Each inbox then has the order of a single queue. Delivery must be reliable, and every node must
+    /// call this method.
+    ///
+    /// A step that sends to another node takes a round trip, during which no other step can commit with the variables
+    /// that it uses. It fails if it also sends a second message, reads the length of a synchronous mailbox, or writes
+    /// durable state. If the connection breaks, the step waits for a new one, or until the receiver's port is closed.
+    pub fn synchronous(mut self) -> Self {
+        self.settings.synchronous();
+        self
+    }
+
     /// Sets the name by which different versions of one model recognize each other. Set it in every version: a node
     /// without a name is never taken for another version of a model.
     ///
@@ -163,8 +175,8 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
     ///
     /// # Errors
     /// Fails if the listener's address cannot be read, if there are too many local mailboxes to fit in the handshake,
-    /// if delivery is durable and there is no log, if the log holds other data under the mailboxes' names, or if there
-    /// are bulk messages and delivery is not relaxed.
+    /// if delivery is durable and there is no log, if the log holds other data under the mailboxes' names, if there
+    /// are bulk messages and delivery is not relaxed, or if sends are synchronous and delivery is not reliable.
     ///
     /// # Panics
     /// Panics if called outside a tokio runtime.

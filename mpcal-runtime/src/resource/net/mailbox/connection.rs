@@ -4,6 +4,7 @@
 //! has its own flow control window, which the sender respects. An arriving message therefore never waits for space, and
 //! a full inbox causes no head-of-line blocking for other mailboxes.
 
+use std::collections::BTreeMap;
 use std::future::{poll_fn, Future};
 use std::io;
 use std::pin::Pin;
@@ -129,6 +130,8 @@ struct ReceiveHalf {
     /// several messages.
     timer: Sleep,
     timer_runs: bool,
+    /// For each inbox whose synchronous sender waits for a receipt, the sequence number of its message.
+    receipt_requests: BTreeMap<u32, u64>,
     flush: Option<Flush>,
 }
 
@@ -327,6 +330,7 @@ impl<'n> Connection<'n> {
                 more = outgoing.write_frames(&mut self.out, cx);
             }
             if let Some(incoming) = &mut self.incoming {
+                incoming.write_receipts(&mut self.out);
                 incoming.acknowledge(&mut self.out, cx);
             }
             self.report_position();
@@ -430,6 +434,17 @@ impl<'n> Connection<'n> {
                     "peer acknowledged message {sequence} on a connection over which this node sends nothing"
                 ))),
             },
+            Some(Frame::ReceiptRequest { to, sequence }) => {
+                let incoming = self.incoming.as_mut().filter(|half| (to as usize) < half.acked.len());
+                incoming.ok_or_else(|| unserved(to))?.receipt_requests.insert(to, sequence);
+                Ok(())
+            }
+            Some(Frame::Receipt { mailbox, sequence }) => match &self.outgoing {
+                Some(outgoing) => outgoing.on_receipt(mailbox, sequence),
+                None => Err(violation(format!(
+                    "peer confirmed message {sequence} on a connection over which this node sends nothing"
+                ))),
+            },
             Some(Frame::Flushed { position }) => {
                 if let Some(known) = &self.peer_position {
                     known.advance(position);
@@ -516,8 +531,20 @@ impl ReceiveHalf {
             number,
             timer: sleep(ACK_DELAY),
             timer_runs: false,
+            receipt_requests: BTreeMap::new(),
             flush: None,
         }
+    }
+
+    /// Writes the requested receipts into `out`, except for messages that are still being decoded.
+    fn write_receipts(&mut self, out: &mut BytesMut) {
+        self.receipt_requests.retain(|&mailbox, &mut sequence| {
+            let has_arrived = self.session.sources[mailbox as usize].arrived() >= sequence;
+            if has_arrived {
+                wire::put(out, &Frame::Receipt { mailbox, sequence });
+            }
+            !has_arrived
+        });
     }
 
     /// Writes acknowledgement frames into `out`, one for each inbox whose acknowledgement is due.
@@ -679,9 +706,8 @@ impl SendHalf {
         more
     }
 
-    /// Handles the peer's acknowledgement of all messages up to `sequence` in one inbox. `mailbox` is an index into the
-    /// peer's list of inboxes.
-    fn on_ack(&mut self, mailbox: u32, sequence: u64) -> io::Result<()> {
+    /// Returns the position of the outbox that has sent the message `sequence` to the peer's inbox `mailbox`.
+    fn sender_of(&self, mailbox: u32, sequence: u64) -> io::Result<usize> {
         let position = self
             .remote_positions
             .iter()
@@ -696,7 +722,21 @@ impl SendHalf {
         if !outbox.has_sent(sequence) {
             return Err(unsent());
         }
-        outbox.acknowledge(sequence);
+        Ok(position)
+    }
+
+    fn on_receipt(&self, mailbox: u32, sequence: u64) -> io::Result<()> {
+        let position = self.sender_of(mailbox, sequence)?;
+        self.peer.outboxes[position].1.record_receipt(sequence);
+        Ok(())
+    }
+
+    /// Handles the peer's acknowledgement of all messages up to `sequence` in one inbox. `mailbox` is an index into the
+    /// peer's list of inboxes.
+    fn on_ack(&mut self, mailbox: u32, sequence: u64) -> io::Result<()> {
+        let position = self.sender_of(mailbox, sequence)?;
+        self.peer.outboxes[position].1.acknowledge(sequence);
+
         // The acknowledgement may have opened the window.
         let position = position as u32;
         if !self.positions.contains(&position) {

@@ -91,9 +91,9 @@ impl Endpoint {
         let mut failures = 0u32;
         let mut first_address = 0usize;
         loop {
-            peer.notify.wait_until(|| peer.has_messages()).await;
+            peer.notify.wait_until(|| peer.needs_connection()).await;
             let send_guard = peer.send_lock.clone().lock_owned().await;
-            if !peer.has_messages() {
+            if !peer.needs_connection() {
                 continue;
             }
             let before = peer.progress();

@@ -115,6 +115,11 @@ impl AnyMailboxes {
         Box::pin(async { drop(waits.await) })
     }
 
+    /// Returns `true` if a step commits only once its message is in the receiver's inbox.
+    pub(crate) fn is_synchronous(&self) -> bool {
+        self.routes.is_synchronous()
+    }
+
     pub(super) fn is_sending_bulk(&self, index: &dyn Index) -> bool {
         let outboxes = self.routes.outboxes();
         outboxes
@@ -178,8 +183,14 @@ impl AnyMailboxes {
     /// Stages a message for a mailbox whose senders share its capacity.
     pub(super) fn write(&self, section: &mut Section, write: Write<'_>) -> StepResult<()> {
         let Some(inbox) = write.inbox else {
+            if self.is_synchronous() {
+                section.queue_order.record_remote_send();
+            }
             return self.send(section, write, usize::MAX);
         };
+        if self.is_synchronous() {
+            section.queue_order.record_local();
+        }
 
         let is_durable = self.delivery == Delivery::Durable;
         let encoded = check_nesting(|| is_durable.then(|| (self.types.encode)(write.message)))?;

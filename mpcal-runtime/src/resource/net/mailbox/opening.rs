@@ -95,6 +95,14 @@ impl MailboxSettings {
         });
     }
 
+    /// Makes a step commit only once its message is in the receiver's inbox.
+    pub(crate) fn synchronous(&mut self) {
+        self.routes.is_synchronous = true;
+
+        // A send that exceeds the receiver's window must block before its message is queued.
+        self.config.outbox_capacity = self.config.outbox_capacity.min(self.config.inbox_capacity);
+    }
+
     pub(crate) fn model_name(&mut self, name: String) {
         self.upgrades.model_name = Some(name);
     }
@@ -255,6 +263,10 @@ impl MailboxSettings {
         let delivery = config.delivery;
         if delivery == Delivery::Durable && log.is_none() {
             let message = "durable mailboxes need a log: open them with `Mailboxes::durable`";
+            return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
+        }
+        if options.is_synchronous && delivery != Delivery::Reliable {
+            let message = format!("synchronous mailboxes need reliable delivery, not {delivery}");
             return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
         }
         if has_bulk && delivery.is_reliable() {

@@ -10,9 +10,11 @@ mod draining;
 mod messages;
 mod progress;
 mod sending;
+mod synchronous;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::Arc;
+use std::task::{Context, Poll};
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -21,6 +23,7 @@ pub(crate) use self::draining::DrainGoal;
 use self::messages::Messages;
 pub(super) use self::sending::{SendStatus, Target};
 use super::erased::Write;
+use self::synchronous::Receipts;
 use super::meter::LinkMeter;
 use super::notify::MailboxNotify;
 use super::payload::{
@@ -37,7 +40,7 @@ use crate::health::DropCause;
 use crate::host::log_warning;
 use crate::measure::Gauge;
 use crate::resource::local::waiters::Waiters;
-use crate::txn::cell::{Cell, CellHeader};
+use crate::txn::cell::{Cell, CellHeader, Decision};
 use crate::value::check_nesting;
 use crate::wal::{ChangeEmitter, Entry, FlushBarrier, LoggedResource, Wal};
 
@@ -86,6 +89,8 @@ pub(super) struct Outbox {
     meter: Arc<LinkMeter>,
     /// The outbox's storage in the write-ahead log, or `None` if the outbox is not durable.
     store: Option<MailboxStore>,
+    /// The state of synchronous sends, or `None` if a step commits without waiting for its receiver.
+    receipts: Option<Receipts>,
 }
 
 /// The messages that an outbox still holds, oldest first.
@@ -128,6 +133,8 @@ pub(super) struct OutboxStaging {
     batched_count: usize,
     marks: FlushBarrier,
     committed: bool,
+    /// The sequence number of a synchronous message, which enters the outbox before its section commits.
+    awaited: Option<u64>,
 }
 
 impl Outbox {
@@ -191,7 +198,14 @@ impl Outbox {
             is_refused: AtomicBool::new(false),
             empty: Waiters::default(),
             store,
+            receipts: None,
         }
+    }
+
+    /// Makes each send wait for its receiver if `is_synchronous` is `true`.
+    pub(super) fn synchronous(mut self, is_synchronous: bool) -> Self {
+        self.receipts = is_synchronous.then(Receipts::default);
+        self
     }
 
     /// Buffers the message of `write` in `staged`, to be queued for sending when the critical section commits.
@@ -210,6 +224,8 @@ impl Outbox {
             is_batched,
             ..
         } = write;
+        self.require_connection()?;
+
         let (length, oversized, is_heavy) = {
             let queue = self.queue.lock();
             (queue.messages.len(), queue.oversized, self.is_heavy(&queue))
@@ -392,6 +408,9 @@ impl Outbox {
         (queue.max_payload, queue.accepts_chunks) = (max_payload, max_message > 0);
         let end = queue.first + queue.messages.len() as u64;
         queue.next = known.arrived.saturating_add(1).clamp(queue.first, end);
+        drop(queue);
+
+        self.resume_synchronous(known.arrived);
     }
 
     /// Returns the number of messages that were acknowledged or, with relaxed delivery, sent.
@@ -453,6 +472,9 @@ impl Outbox {
 
     /// Handles the loss of the connection. A relaxed outbox drops its messages; other outboxes keep them to retransmit.
     pub(super) fn connection_lost(&self) {
+        if let Some(receipts) = &self.receipts {
+            receipts.connection_lost();
+        }
         if self.delivery == Delivery::Relaxed {
             let mut queue = self.queue.lock();
             let count = queue.messages.len() as u64 + u64::from(queue.bulk.is_some());
@@ -549,6 +571,44 @@ impl Cell for Outbox {
             .zip(messages)
             .for_each(|(number, message)| delta.sent(LOCAL_SENDER, number, message));
         Some((store.wal().clone(), delta.into_entry()))
+    }
+
+    fn decision(&self, staged: &OutboxStaging) -> Decision {
+        let is_sending = !staged.messages.is_empty() || staged.awaited.is_some();
+        if self.receipts.is_some() && is_sending {
+            Decision::Elsewhere
+        } else {
+            Decision::Here
+        }
+    }
+
+    fn intend(&self, _: &mut OutboxStaging, records: &[(Wal, Entry)]) -> StepResult<()> {
+        // The message leaves before the commit, so a crash could undo writes that its receiver depends on.
+        if records.is_empty() {
+            return Ok(());
+        }
+        let message = format!(
+            "a step that writes durable state cannot send a synchronous message to mailbox {}: send it in the next \
+             step of a volatile process, or use reliable delivery",
+            self.name
+        );
+        Err(Error::Resource(message).into())
+    }
+
+    fn poll_decision(
+        &self,
+        staged: &mut OutboxStaging,
+        only_read: bool,
+        cx: &mut Context<'_>,
+    ) -> Poll<StepResult<()>> {
+        match &self.receipts {
+            Some(receipts) if !only_read => self.poll_receipt(receipts, staged, cx),
+            Some(_) | None => Poll::Ready(Ok(())),
+        }
+    }
+
+    fn withdraw(&self, staged: &mut OutboxStaging) -> bool {
+        staged.awaited.is_none()
     }
 
     fn depends(&self, staged: &mut OutboxStaging, marks: &FlushBarrier) {

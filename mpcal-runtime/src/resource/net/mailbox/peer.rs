@@ -97,6 +97,12 @@ impl Peer {
         self.outboxes.iter().any(|(_, outbox)| !outbox.is_empty())
     }
 
+    /// Returns `true` if there are messages to send, or if a synchronous send waits for a connection.
+    pub(super) fn needs_connection(&self) -> bool {
+        let is_wanted = |(_, outbox): &(_, Arc<Outbox>)| outbox.wants_connection();
+        self.has_messages() || self.outboxes.iter().any(is_wanted)
+    }
+
     /// Returns a counter that grows whenever messages get through to this peer. The reconnect loop uses it to decide
     /// whether to reset its backoff.
     ///

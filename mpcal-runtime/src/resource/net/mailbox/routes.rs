@@ -62,6 +62,8 @@ pub(super) struct RouteOptions {
     pub(super) channel: Option<String>,
     /// The mailboxes that are not transient, or `None` if no mailbox is transient.
     pub(super) fixed: Option<BTreeSet<Value>>,
+    /// `true` if a step commits only once its message is in the receiver's inbox.
+    pub(super) is_synchronous: bool,
 }
 
 impl RouteOptions {
@@ -114,6 +116,10 @@ impl Routes {
         let mut book = Entries::new();
         book.extend(self.peers.entries());
         book
+    }
+
+    pub(super) fn is_synchronous(&self) -> bool {
+        self.options.is_synchronous
     }
 
     pub(super) fn log(&self) -> Option<&MailboxWal> {
@@ -254,9 +260,10 @@ impl Routes {
         let metrics = (length, self.meter.clone());
 
         match &self.log {
-            None => Ok(Arc::new(Outbox::new(
-                config, limits, name, metrics, None, empty,
-            ))),
+            None => {
+                let outbox = Outbox::new(config, limits, name, metrics, None, empty);
+                Ok(Arc::new(outbox.synchronous(self.is_synchronous())))
+            }
             Some(log) => log.claim(&self.types, &format!("to {value}"), |store, recovered| {
                 Ok(Outbox::new(
                     config,

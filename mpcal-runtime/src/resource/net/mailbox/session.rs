@@ -248,6 +248,11 @@ impl InboundStream {
         fresh
     }
 
+    /// Returns the sequence number of the last message that arrived.
+    pub(super) fn arrived(&self) -> u64 {
+        self.state.lock().arrived
+    }
+
     /// Returns the sequence numbers of the last message that arrived and of the last message that may be acknowledged.
     /// The sender uses them to resume this stream on a new connection.
     pub(super) fn resume_point(&self) -> ResumePoint {

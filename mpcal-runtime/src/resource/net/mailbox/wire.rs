@@ -115,6 +115,10 @@ pub(super) enum Frame<'f> {
     /// The position up to which the node's log is on disk, which covers all its earlier frames. Only a peer that has
     /// presented credentials gets this frame.
     Flushed { position: u64 },
+    /// A synchronous sender's request for a `Receipt`, once its message `sequence` is in the inbox `to`.
+    ReceiptRequest { to: u32, sequence: u64 },
+    /// The answer to a `ReceiptRequest`. Unlike an `Ack`, it does not say that the message has been consumed.
+    Receipt { mailbox: u32, sequence: u64 },
 }
 
 /// Serializes a byte slice in one call. By default, serde would serialize the bytes one by one.

@@ -81,5 +81,8 @@ impl Outbox {
     pub(in super::super) fn record_refusal(&self) {
         self.is_refused.store(true, Ordering::SeqCst);
         self.empty.wake();
+
+        // The receiver's inbox is gone, so a synchronous message counts as having arrived just before that.
+        self.record_receipt(self.next_sequence() - 1);
     }
 }

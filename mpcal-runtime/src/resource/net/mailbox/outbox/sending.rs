@@ -49,6 +49,10 @@ impl Outbox {
         let mut queue = self.queue.lock();
         let has_room = out.len() < limit;
         let status = self.write_in_order(&mut queue, target, limit, out);
+        if let Some(receipts) = &self.receipts {
+            receipts.request(target.to, queue.next - 1, out);
+        }
+
         // The bulk message gets a chunk in every batch, so that a stream of other messages cannot starve it.
         if has_room {
             self.write_bulk(&mut queue, target, out);
