@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::error::{Error, Result};
+use super::links::is_match;
 use super::node::{NodeCore, Target};
 use super::plan::Plan;
 use crate::host::log_warning;
@@ -33,22 +34,22 @@ pub(super) struct Reader {
 #[derive(Clone, Default)]
 pub(super) struct Reads {
     pub(super) fixed: Vec<Value>,
-    /// For each other index, its fixed components with their positions in the tuple.
-    pub(super) computed: Vec<Vec<(usize, Value)>>,
+    /// The components of each tuple that is partly computed.
+    pub(super) patterns: Vec<Vec<Option<Value>>>,
+    /// `true` if the process may read at any index.
+    pub(super) is_arbitrary: bool,
 }
 
 impl Reads {
     fn may_compute(&self, index: &Value) -> bool {
-        let matches =
-            |(position, value): &(usize, Value)| component(index, *position) == Some(value);
-        self.computed.iter().any(|parts| parts.iter().all(matches))
+        self.is_arbitrary || self.patterns.iter().any(|it| is_match(it, index))
     }
 }
 
-/// Returns the component of the tuple `index` at `position`, which counts from 0.
-fn component(index: &Value, position: usize) -> Option<&Value> {
+/// Returns the first component of `index`, if that is a tuple.
+fn first_component(index: &Value) -> Option<&Value> {
     match index {
-        Value::Seq(parts) => parts.iter().nth(position),
+        Value::Seq(parts) => parts.iter().next(),
         _ => None,
     }
 }
@@ -65,7 +66,7 @@ impl Plan {
         let mut best = BTreeMap::new();
         let mut offer = |index: &Value, process: usize, certainty: u8| {
             let id = &self.processes[process].id;
-            let is_named = index == id || component(index, 0) == Some(id);
+            let is_named = index == id || first_component(index) == Some(id);
 
             // A member's node does not know the other members, so it can claim only the indices that name it.
             if is_named || !self.is_member(process) {
@@ -90,7 +91,7 @@ impl Plan {
             .map(|process| (&self.processes[*process].id, *process))
             .collect();
         for index in indices.iter().filter(|index| !by_id.contains_key(index)) {
-            if let Some(process) = component(index, 0).and_then(|id| by_id.get(id)) {
+            if let Some(process) = first_component(index).and_then(|id| by_id.get(id)) {
                 offer(index, *process, 2);
             }
         }
@@ -150,7 +151,8 @@ impl NodeCore {
 
         let is_usable =
             |(index, receiver): (&Value, &usize)| self.is_local(*receiver) && is_index(index);
-        if reads.computed.is_empty() || receivers.iter().any(is_usable) {
+        let is_computed = reads.is_arbitrary || !reads.patterns.is_empty();
+        if !is_computed || receivers.iter().any(is_usable) {
             return Ok(());
         }
         Err(Error::new(format!(

@@ -322,6 +322,16 @@ impl NodeCore {
     }
 }
 
+/// Returns `true` if `index` is a tuple with the given `components`, of which `None` matches any value.
+pub(super) fn is_match(components: &[Option<Value>], index: &Value) -> bool {
+    let Value::Seq(items) = index else {
+        return false;
+    };
+    let mut pairs = components.iter().zip(items.iter());
+    components.len() == items.len()
+        && pairs.all(|(wanted, item)| wanted.as_ref().is_none_or(|it| it == item))
+}
+
 /// Returns the name under which the processes of a node share the link over `variable`.
 fn link_name(variable: &str) -> String {
     format!("the link {variable}")

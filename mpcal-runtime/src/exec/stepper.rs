@@ -268,7 +268,7 @@ impl<A: Archetype> Stepper<A> {
     fn poll_path(&mut self, cx: &mut Context<'_>) -> Poll<StepResult<()>> {
         if !self.has_run {
             match self.run() {
-                Ok(()) => {}
+                Ok(()) => self.section.record_before_sending(self.label),
                 Err(Abort::Fatal(error)) => self.failure = Some(error),
                 Err(abort) => return Poll::Ready(Err(abort)),
             }

@@ -65,6 +65,8 @@ pub struct Section {
     barrier: FlushBarrier,
     /// The recorder of reads and writes, if the step log is enabled.
     recorder: Option<Box<Recorder>>,
+    /// `true` if the step log already has the current attempt, which sends a synchronous message.
+    is_logged: bool,
     /// The reads and writes of the current attempt, if the host [observes](host::Host::observes_effects) them.
     pub(crate) observed: Option<Vec<Access>>,
     /// The current attempt's accesses to synchronous mailboxes.
@@ -93,6 +95,7 @@ impl Section {
             on_commit: Vec::new(),
             barrier: FlushBarrier::default(),
             recorder: None,
+            is_logged: false,
             observed: None,
             queue_order: Default::default(),
             explanation: None,
@@ -254,6 +257,7 @@ impl Section {
     fn discard_output(&mut self) {
         self.prints.clear();
         self.on_commit.clear();
+        self.withdraw_from_log();
         self.queue_order = Default::default();
     }
 
@@ -321,8 +325,27 @@ impl Section {
         self.footprint.is_empty()
     }
 
+    /// Records the attempt at `label` in the step log if it sends a synchronous message, which its receiver can see
+    /// before the commit.
+    #[inline]
+    pub(crate) fn record_before_sending(&mut self, label: &'static str) {
+        if let (Some(recorder), true) = (&mut self.recorder, self.queue_order.has_remote_send()) {
+            recorder.log_commit(&self.process, label);
+            self.is_logged = true;
+        }
+    }
+
+    /// Takes back an attempt that was [recorded early](Self::record_before_sending) and does not commit.
+    #[inline]
+    fn withdraw_from_log(&mut self) {
+        if let (true, Some(recorder)) = (std::mem::take(&mut self.is_logged), &mut self.recorder) {
+            recorder.log_withdrawal();
+        }
+    }
+
     /// Records in the step log that the attempt at `label` was blocked.
     pub(crate) fn record_blocked(&mut self, label: &'static str) {
+        self.withdraw_from_log();
         if let Some(recorder) = &mut self.recorder {
             recorder.log_blocked(&self.process, label);
         }
@@ -334,7 +357,7 @@ impl Section {
     /// Returns `Conflict` if a concurrent commit has invalidated the critical section, and `Fatal` if a cell panics.
     #[inline]
     pub(crate) fn commit(&mut self, label: &'static str) -> StepResult<()> {
-        if let Some(recorder) = &mut self.recorder {
+        if let (false, Some(recorder)) = (std::mem::take(&mut self.is_logged), &mut self.recorder) {
             recorder.log_commit(&self.process, label);
         }
         if self.footprint.is_empty() {
@@ -445,8 +468,13 @@ impl Section {
 
 impl Drop for Section {
     fn drop(&mut self) {
+        let is_withdrawn = self.footprint.withdraw();
+        if is_withdrawn {
+            self.withdraw_from_log();
+        }
+
         // Without a tokio runtime, no task could finish the commit.
-        if self.footprint.withdraw() || Handle::try_current().is_err() {
+        if is_withdrawn || Handle::try_current().is_err() {
             return self.footprint.abort();
         }
         // The replicas may still commit the section, so a background task must apply its local changes if they do.

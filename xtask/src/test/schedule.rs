@@ -37,6 +37,7 @@ const EXECUTABLES: &[(&str, Group)] = &[
     ("raftkv/tests/faults/", Shard(4)),
     ("raftkv/tests/processes.rs", Shard(4)),
     ("mpcal-build/tests/differences.rs", Shard(5)),
+    ("mpcal-build/tests/nodes/", Shard(5)),
     ("mpcal-build/tests/untyped.rs", Shard(5)),
     ("mpcal-build/tests/ordinary_files.rs", Shard(5)),
     ("tests/tests/hostile.rs", Shard(3)),

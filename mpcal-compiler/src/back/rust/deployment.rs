@@ -106,8 +106,6 @@ struct Slot<'m> {
     accesses: Vec<Access<'m>>,
     /// The calls that declare the distinct entries that the process uses, or `None` if an index is not fixed.
     keys: Option<Vec<TokenStream>>,
-    /// The calls that declare the reads of a parameter to which the program may bind mailboxes.
-    receives: Vec<TokenStream>,
     /// The `NAME` of the `bind_NAME` method.
     binding: String,
 }
@@ -339,11 +337,9 @@ impl Emitter<'_> {
                 )?,
                 accesses: stored.accesses.clone(),
                 keys: None,
-                receives: Vec::new(),
                 binding: String::new(),
             };
             slot.keys = self.keys(&slot, stored, &fixed, &scope);
-            slot.receives = self.receives(&slot, &fixed, &scope);
             Some(slot)
         };
         let slots = parameters
@@ -594,10 +590,8 @@ impl Emitter<'_> {
             if let Some(mapping) = slot.mapping {
                 let mapping = &*self.model.mapping_macros[mapping.index()].name;
                 let in_memory = in_memory();
-                let receives = &slot.receives;
-                let is_queue = !receives.is_empty() && slot.consumes();
-                let inboxes = is_queue.then(|| self.inboxes(instance, slot)).flatten();
-                return quote!(#(#receives)* #inboxes custom(#mapping, #in_memory));
+                let inboxes = self.custom_inboxes(instance, slot);
+                return quote!(#inboxes custom(#mapping, #in_memory));
             }
             let is_durable = instance
                 .storage

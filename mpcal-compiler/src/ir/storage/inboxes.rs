@@ -21,10 +21,10 @@ pub(crate) enum InboxPattern<'m> {
 }
 
 /// A read of a link.
-pub(super) struct InboxRead<'m> {
+pub(crate) struct InboxRead<'m> {
     pub(super) index: &'m Expr,
     /// The inboxes that the read may use, or `None` if no pattern sets them apart from those of other processes.
-    pub(super) pattern: Option<InboxPattern<'m>>,
+    pub(crate) pattern: Option<InboxPattern<'m>>,
 }
 
 /// The patterns of the names that are visible in an archetype or in one call of a procedure.
@@ -35,7 +35,7 @@ struct KnownNames<'f, 'm> {
 }
 
 /// Returns the reads of `process` through `link`, which is a parameter with one index.
-pub(super) fn reads<'m>(
+pub(crate) fn reads<'m>(
     model: &'m Model,
     normal: &'m Normal,
     process: &Process,

@@ -11,7 +11,7 @@ impl Usage {
         let observed = self.keys.as_ref().filter(|_| !self.is_written);
         let observed = observed.map(|keys| Reads {
             fixed: keys.clone(),
-            computed: Vec::new(),
+            ..Reads::default()
         });
         let Some(reads) = self.reads.clone().or(observed) else {
             return;
@@ -29,19 +29,25 @@ impl Usage {
 
 impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     /// Declares a fixed index at which the process reads. An index without a value cannot be read.
-    pub fn receives_at(mut self, index: impl FnOnce() -> Eval<I>) -> Self {
+    pub fn receives_at(mut self, index: impl FnOnce() -> Eval<Value>) -> Self {
         let reads = self.usage.reads.get_or_insert_default();
-        reads.fixed.extend(index().ok().map(|it| it.to_value()));
+        reads.fixed.extend(index().ok());
         self
     }
 
-    /// Declares a read at a computed index. `parts` returns its fixed components, each with its position in the tuple.
-    pub fn receives_where<const N: usize>(
+    /// Declares a read at the tuples with the given `components`, of which `None` matches any value.
+    pub fn receives_matching(
         mut self,
-        parts: impl FnOnce() -> Eval<[(usize, Value); N]>,
+        components: impl FnOnce() -> Eval<Vec<Option<Value>>>,
     ) -> Self {
         let reads = self.usage.reads.get_or_insert_default();
-        reads.computed.extend(parts().ok().map(Vec::from));
+        reads.patterns.extend(components().ok());
+        self
+    }
+
+    /// Declares a read at an index about which nothing is known.
+    pub fn receives_anywhere(mut self) -> Self {
+        self.usage.reads.get_or_insert_default().is_arbitrary = true;
         self
     }
 }

@@ -4,7 +4,7 @@ use super::adapters::adapt;
 use super::{Erased, Mode, NodeWiring, Parameter, Start, Usage};
 use crate::base::error::StepResult;
 use crate::deploy::error::Result;
-use crate::deploy::links::LinkPlan;
+use crate::deploy::links::{is_match, LinkPlan};
 use crate::deploy::plan::{Claim, Plan};
 use crate::resource::{Delivery, Each, Mailboxes};
 use crate::standard::BatchSender;
@@ -81,14 +81,7 @@ impl Usage {
     }
 
     fn add_matching(&mut self, components: Option<&[Option<Value>]>) {
-        let matches = |index: &&Value| {
-            let (Value::Seq(items), Some(components)) = (index, components) else {
-                return false;
-            };
-            let mut pairs = components.iter().zip(items.iter());
-            components.len() == items.len()
-                && pairs.all(|(wanted, item)| wanted.as_ref().is_none_or(|it| it == item))
-        };
+        let matches = |index: &&Value| components.is_some_and(|it| is_match(it, index));
 
         let keys = self.keys.get_or_insert_default();
         keys.extend(self.domain.iter().filter(matches).cloned());

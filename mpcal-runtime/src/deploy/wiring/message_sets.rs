@@ -24,7 +24,7 @@ impl Usage {
         let channel = self.target.channel();
         let mut settings = self.target.settings(core);
         settings.capacity.get_or_insert(DEFAULT_CAPACITY);
-        let mailboxes = core.mailboxes(channel, Delivery::Reliable, &settings)?;
+        let mailboxes = core.mailboxes(channel, Delivery::Reliable, false, &settings)?;
         let finished = core.shared(&format!("the finished processes of {channel}"), || {
             Ok::<_, Error>(Shared::new(Set::new()))
         })?;

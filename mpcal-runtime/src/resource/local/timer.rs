@@ -26,7 +26,7 @@ use crate::txn::section::Section;
 /// A one-shot timer. A read returns `TRUE` once the timer has fired, and `FALSE` while it is running or stopped.
 ///
 /// Writing `TRUE` restarts the timer and writing `FALSE` stops it, in both cases when the critical section commits. A
-/// section that waits for the timer is woken when the timer fires.
+/// section that waits for the timer is woken when the timer fires. Clones refer to the same timer.
 ///
 /// # Examples
 /// ```
@@ -48,6 +48,7 @@ use crate::txn::section::Section;
 /// }
 /// # }
 /// ```
+#[derive(Clone)]
 pub struct Timer {
     cell: Arc<TimerCell>,
 }

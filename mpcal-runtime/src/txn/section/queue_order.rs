@@ -23,6 +23,10 @@ impl QueueOrder {
         self.has_remote_send = true;
     }
 
+    pub(super) fn has_remote_send(self) -> bool {
+        self.has_remote_send
+    }
+
     /// Fails if the accesses cannot take effect at one instant.
     #[inline]
     pub(super) fn check(self) -> StepResult<()> {

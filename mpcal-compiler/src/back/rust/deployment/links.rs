@@ -71,6 +71,19 @@ impl Emitter<'_> {
     /// Generates the call that declares the inboxes of `pattern`. Returns `None` if it mentions a variable that may be
     /// unassigned.
     fn matching(&self, instance: &Instance<'_>, pattern: &InboxPattern<'_>) -> Option<TokenStream> {
+        let value = self.pattern_value(instance, pattern)?;
+        Some(match pattern {
+            InboxPattern::Index(_) => quote!(try_at(#value)),
+            InboxPattern::Tuple(_) => quote!(matching(#value)),
+        })
+    }
+
+    /// Generates a closure that evaluates the index or the components of `pattern`, if all its variables are known.
+    pub(super) fn pattern_value(
+        &self,
+        instance: &Instance<'_>,
+        pattern: &InboxPattern<'_>,
+    ) -> Option<TokenStream> {
         let scope = &instance.scope;
         let dynamic = |e: &Expr| {
             let is_known = e.variables().iter().all(|id| scope.names.contains_key(id));
@@ -85,7 +98,7 @@ impl Emitter<'_> {
         match pattern {
             InboxPattern::Index(e) => {
                 let index = dynamic(e)?;
-                Some(quote!(try_at(|| Ok(#index))))
+                Some(quote!(|| Ok(#index)))
             }
             InboxPattern::Tuple(parts) => {
                 let component = |part: &Option<&Expr>| match part {
@@ -93,7 +106,7 @@ impl Emitter<'_> {
                     None => Some(quote!(None)),
                 };
                 let components: Vec<_> = parts.iter().map(component).collect::<Option<_>>()?;
-                Some(quote!(matching(|| Ok(::std::vec![#(#components),*]))))
+                Some(quote!(|| Ok(::std::vec![#(#components),*])))
             }
         }
     }

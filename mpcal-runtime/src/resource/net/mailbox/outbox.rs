@@ -22,8 +22,8 @@ use tokio::time::Instant;
 pub(crate) use self::draining::DrainGoal;
 use self::messages::Messages;
 pub(super) use self::sending::{SendStatus, Target};
-use super::erased::Write;
 use self::synchronous::Receipts;
+use super::erased::Write;
 use super::meter::LinkMeter;
 use super::notify::MailboxNotify;
 use super::payload::{
@@ -135,6 +135,8 @@ pub(super) struct OutboxStaging {
     committed: bool,
     /// The sequence number of a synchronous message, which enters the outbox before its section commits.
     awaited: Option<u64>,
+    /// The sequence number that this message gets unless another section sends first.
+    expected: Option<u64>,
 }
 
 impl Outbox {
@@ -224,7 +226,10 @@ impl Outbox {
             is_batched,
             ..
         } = write;
-        self.require_connection()?;
+        if self.receipts.is_some() {
+            self.require_connection()?;
+            staged.expected = Some(self.next_sequence());
+        }
 
         let (length, oversized, is_heavy) = {
             let queue = self.queue.lock();
@@ -542,10 +547,12 @@ impl Cell for Outbox {
         &self.core
     }
 
-    fn validate(&self, _: &OutboxStaging, _: u64) -> bool {
+    fn validate(&self, staged: &OutboxStaging, _: u64) -> bool {
         // A section only appends, so it never conflicts. Concurrent sections may together exceed the capacity, by at
-        // most the number of messages that they send.
-        true
+        // most the number of messages that they send. Only a synchronous send runs again if another has come first,
+        // because the step log already has its time and its message's number.
+        let expected = staged.expected.filter(|_| staged.awaited.is_none());
+        expected.is_none_or(|sequence| sequence == self.next_sequence())
     }
 
     fn log(&self, staged: &OutboxStaging) -> Option<&Wal> {
