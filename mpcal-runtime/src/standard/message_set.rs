@@ -17,7 +17,7 @@ use std::time::Duration;
 use crate::base::error::{Abort, StepResult};
 use crate::host::{self, log_warning};
 use crate::resource::{DrainGoal, Mailboxes, Shared};
-use crate::txn::atomically::atomically;
+use crate::txn::atomically::atomically_as;
 use crate::txn::mapping::{Durability, MappingMacro};
 use crate::txn::section::Section;
 use crate::value::{Data, Set, Value};
@@ -137,10 +137,11 @@ impl<M: Data> SetView<M> {
         .await;
     }
 
-    /// Runs `step` as a critical section, so that its messages wait for the log records that they depend on.
+    /// Runs `step` as a critical section of the process. Its envelopes thus wait for the log records that they depend
+    /// on, and cannot overtake earlier ones: a peer that has received [`FINISHED`] may exit without notice.
     async fn run(&self, step: impl Fn(&mut Section) -> StepResult<()>) {
         loop {
-            match atomically(&step).await {
+            match atomically_as(self.member.id.clone(), &step).await {
                 Ok(()) => return,
                 Err(Abort::Fatal(error)) => {
                     let id = &self.member.id;

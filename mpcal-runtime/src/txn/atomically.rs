@@ -37,8 +37,16 @@ const LABEL: &str = "atomically";
 /// assert_eq!(balance.load(), 7);
 /// # }
 /// ```
-pub async fn atomically<T>(mut run: impl FnMut(&mut Section) -> StepResult<T>) -> StepResult<T> {
-    let mut section = Section::new(Value::Int(0));
+pub async fn atomically<T>(run: impl FnMut(&mut Section) -> StepResult<T>) -> StepResult<T> {
+    atomically_as(Value::Int(0), run).await
+}
+
+/// Runs `run` like [`atomically`], on behalf of `process`. Its messages stay in order with those of that process.
+pub(crate) async fn atomically_as<T>(
+    process: Value,
+    mut run: impl FnMut(&mut Section) -> StepResult<T>,
+) -> StepResult<T> {
+    let mut section = Section::new(process);
     section.begin(LABEL);
 
     loop {

@@ -4,7 +4,7 @@ use std::future::pending;
 use std::time::Duration;
 
 use mpcal_check::simulation::{self, Failure, Fault, Faults, Simulation};
-use mpcal_check::Interpreted;
+use mpcal_check::{Interpreted, ProgressCheck};
 use mpcal_runtime::host::sleep;
 use mpcal_runtime::value::Set;
 use tokio::sync::mpsc::unbounded_channel;
@@ -17,27 +17,53 @@ mod poll {
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Runs the nodes, each of which starts after its delay in seconds and exits when its process has finished. Asserts
-/// that all of them exit without an error, and without waiting for the time limits of a shutdown.
-fn assert_all_finish(delays: [u32; 5], heckle_count: i64, faults: Vec<(Duration, Fault)>) {
-    let constants = poll::Constants::for_production(Set::from([1, 2, 3]), heckle_count);
-    let deployment = poll::deployment().constants(constants);
-    let names = ["chair", "voter-1", "voter-2", "voter-3", "heckler"];
+/// Returns a poll of two voters, both of whose votes the chair needs.
+fn constants(heckle_count: i64) -> poll::Constants {
+    poll::Constants::for_production(Set::from([1, 2]), heckle_count)
+}
+
+/// The name of a node, and the ids of its processes.
+type Node = (&'static str, &'static [i64]);
+
+const CHAIR: Node = ("chair", &[0]);
+const SECOND_VOTER: Node = ("voter-2", &[2]);
+const HECKLER: Node = ("heckler", &[9]);
+const SEPARATE: &[Node] = &[CHAIR, ("voter-1", &[1]), SECOND_VOTER, HECKLER];
+
+/// Runs `nodes`, of which `late` starts at the time `start`. Asserts that all of them exit without an error, and without
+/// waiting for the time limits of a shutdown.
+fn assert_all_finish(
+    nodes: &[Node],
+    (late, start): (Node, Duration),
+    heckle_count: i64,
+    fault: Option<Fault>,
+) {
+    let deployment = poll::deployment().constants(constants(heckle_count));
+    let mut cluster = deployment.loopback(7000).unwrap();
+    for (name, processes) in nodes.iter().filter(|(_, processes)| processes.len() > 1) {
+        cluster = cluster.colocate(name, processes.iter().copied());
+    }
 
     let mut simulation = Simulation::new(1);
     let (sender, mut exits) = unbounded_channel();
-    for (name, delay) in names.into_iter().zip(delays) {
+    for &(name, _) in nodes {
+        let delay = if name == late.0 {
+            start
+        } else {
+            Duration::ZERO
+        };
+        let cluster = cluster.clone();
         let deployment = deployment.clone();
         let sender = sender.clone();
         simulation.node(name, move || {
             let deployment = deployment.clone();
+            let cluster = cluster.clone();
             let sender = sender.clone();
             async move {
-                sleep(delay * SECOND).await;
-                let cluster = deployment.loopback(7000)?;
+                sleep(delay).await;
                 let mut node = deployment.start(&cluster, name).await?;
                 let outcome = node.run_until(pending()).await;
-                drop(sender.send(name));
+                _ = sender.send(name);
                 outcome.map(drop)
             }
         });
@@ -47,51 +73,69 @@ fn assert_all_finish(delays: [u32; 5], heckle_count: i64, faults: Vec<(Duration,
         during: Duration::ZERO,
         ..Faults::none()
     });
-    for (time, fault) in faults {
-        simulation.fault(time, fault);
+    if let Some(fault) = fault {
+        simulation.fault(SECOND, fault);
     }
 
-    let last_start = delays.into_iter().max().unwrap() * SECOND;
     let run = simulation.run(|world| async move {
-        for _ in names {
+        for _ in nodes {
             exits.recv().await;
         }
         Ok::<_, String>(world.elapsed())
     });
     let end = run.outcome.unwrap();
-    assert!(
-        end < last_start + 3 * SECOND,
-        "the last node ends at {end:?}"
-    );
+    assert!(end < start + 3 * SECOND, "the last node ends at {end:?}");
 }
 
 #[test]
 fn a_late_reader_gets_the_messages_of_finished_processes() {
-    assert_all_finish([0, 0, 0, 5, 0], 1, Vec::new());
+    assert_all_finish(SEPARATE, (CHAIR, 5 * SECOND), 1, None);
 }
 
 #[test]
 fn a_late_sender_neither_blocks_nor_waits_for_finished_readers() {
-    assert_all_finish([0, 0, 0, 0, 5], 3_000, Vec::new());
+    assert_all_finish(SEPARATE, (HECKLER, 5 * SECOND), 3_000, None);
+}
+
+#[test]
+fn the_processes_of_one_node_deliver_their_messages_before_their_peer_exits() {
+    let nodes = [CHAIR, ("pair", &[1, 9]), SECOND_VOTER];
+
+    // Each process reconnects on its own, so the order of their messages depends on the time of the start.
+    for tenths in 10..40 {
+        assert_all_finish(&nodes, (SECOND_VOTER, tenths * SECOND / 10), 1, None);
+    }
 }
 
 #[test]
 fn a_restarted_reader_gets_the_messages_again() {
-    // The chair loses the first vote, and the second voter needs the result before the third has voted.
+    // The chair has acknowledged the first vote when it crashes.
     let kill = Fault::Kill("chair".into(), SECOND);
-    assert_all_finish([0, 0, 5, 5, 0], 1, vec![(SECOND, kill)]);
+    assert_all_finish(SEPARATE, (SECOND_VOTER, 5 * SECOND), 1, Some(kill));
 }
 
-fn model(invariant: &str) -> Interpreted {
-    let constants = "Voters = {1, 2, 3} HeckleCount = 1 Stale = 1";
-    let configuration = format!("CONSTANTS {constants} INVARIANT {invariant}");
+fn model(entries: &str) -> Interpreted {
+    let configuration = format!("CONSTANTS Voters = {{1, 2}} HeckleCount = 40 Stale = 1 {entries}");
     interpreted(include_str!("../../models/poll.tla"), &configuration)
+}
+
+#[test]
+fn a_process_may_wait_for_a_message_that_was_never_sent() {
+    let deployment = poll::deployment().constants(constants(40));
+    let cluster = deployment.loopback(7000).unwrap();
+    let mut simulation = Simulation::new(1);
+    simulation.deploy_except(&deployment, &cluster, &["voter-2"]);
+    simulation.faults(Faults::none());
+
+    let progress = ProgressCheck::new(&mut simulation, &model(""));
+    let run = simulation.run(|world| async move { progress.check(&world, 5 * SECOND).await });
+    assert_eq!(run.outcome, Ok(()));
 }
 
 #[test]
 fn an_invariant_sees_all_messages_that_were_sent() {
     let run = |mut simulation: Simulation, model: &Interpreted| {
-        simulation.deploy(&poll::deployment());
+        simulation.deploy(&poll::deployment().constants(constants(40)));
         let partitions = Faults {
             during: 2 * SECOND,
             partitions: 60.0,
@@ -107,10 +151,10 @@ fn an_invariant_sees_all_messages_that_were_sent() {
             })
     };
 
-    let majority = model("HasMajority");
+    let majority = model("INVARIANT HasMajority");
     simulation::check(4, |simulation| run(simulation, &majority));
 
-    let failure = run(Simulation::new(1), &model("NoResult")).outcome;
+    let failure = run(Simulation::new(1), &model("INVARIANT NoResult")).outcome;
     assert!(
         matches!(failure, Err(Failure::Invariant(..))),
         "{failure:?}"
