@@ -92,10 +92,11 @@ impl Request<'_> {
         self.write(&outputs, [path, &algorithm_path])?;
 
         let refinement_path = place(&distribution.refinement.name);
+        let has_obstacles = warnings.iter().any(|it| it.code == "shared-state");
         self.conclude(
             &distribution,
             &model,
-            !warnings.is_empty(),
+            has_obstacles,
             [&model_path, &refinement_path],
         );
         Ok(())

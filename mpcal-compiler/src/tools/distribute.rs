@@ -216,6 +216,7 @@ impl Conversion<'_> {
         let bodies = self.bodies(original)?;
         let (roles, obstacles) = roles::assign(original, &bodies, &mut FreshNames::new(original));
         report::foreign_locals(&bodies, self.out);
+        report::function_sizes(original, self.out);
         report::random_values(original, &roles, self.out);
         for obstacle in &obstacles {
             report::shared_state(original, obstacle, self.out);
@@ -275,7 +276,7 @@ impl Conversion<'_> {
             );
         };
         let model = self.parse(untranslated)?;
-        let model = self.parse(module::with_wrapper(&model, wrapper))?;
+        let model = self.parse(module::completed(&model, wrapper))?;
 
         let (model, roles, mut names) = self.with_links(model)?;
         let text = delivery::add(&model, &self.bodies(&model)?, &roles, &names);

@@ -13,7 +13,8 @@ use crate::execution::validation::direct::ConstantOperators;
 use crate::execution::validation::pruning::ArmAccesses;
 use crate::ir::history::HistorySlice;
 use crate::ir::normal::Step;
-use crate::ir::resolved::{Argument, Expr, Initial};
+use crate::ir::resolved::{Argument, Expr, ExprKind, Initial, MappingMacro};
+use crate::ir::standard::Kind;
 use crate::ir::terms::term;
 
 /// The compiled form of every expression that a process evaluates.
@@ -109,6 +110,16 @@ impl SectionCode {
     pub(crate) fn new(program: &Program) -> Self {
         let model = &program.model;
         let mut roots = program.process_expressions();
+        // An inbox pattern evaluates the fixed components of an index by themselves.
+        let is_link = |mapping: &MappingMacro| matches!(mapping.kind(), Some(Kind::Link(_)));
+        if model.mapping_macros.iter().any(is_link) {
+            let components = roots.iter().flat_map(|(e, _)| match &e.kind {
+                ExprKind::Tuple(components) => &components[..],
+                _ => &[],
+            });
+            let components: Vec<_> = components.map(|e| (e, false)).collect();
+            roots.extend(components);
+        }
         roots.extend(
             model
                 .assumes

@@ -3,6 +3,8 @@
 //! The result is a tree of statements in which macros and procedures are expanded at each call. It refers to the syntax
 //! as written, so that later passes can edit the author's text.
 
+use std::fmt;
+
 use super::algorithm::{all_statements, code, contains, initializer, single_id, Algorithm};
 use super::node::{Meaning, Node, Place, Resolver, Scope, Segment};
 use super::updates::{effects, updated_variable, Collection, Effect};
@@ -41,8 +43,8 @@ pub(super) struct Statement<'a> {
     pub(super) assigned: Vec<Symbol>,
     /// The bindings of a `with` that hold a whole updated variable, each with that variable.
     pub(super) aliases: Vec<(&'a WithBinding, Symbol)>,
-    /// The fields `f` of the tests `m.f = self`.
-    pub(super) address_fields: Vec<Symbol>,
+    /// The selectors of the tests `m.dest = self` and `m[2] = self`.
+    pub(super) address_fields: Vec<Selector>,
     /// The nested statements, or those of the called macro or procedure.
     pub(super) children: Vec<Statement<'a>>,
 }
@@ -72,6 +74,50 @@ pub(super) enum ReadKind<'a> {
     Element(&'a WithBinding),
     /// A conjunct `Len(place) < capacity` of `await`.
     Room(Node<'a>),
+}
+
+/// A field of a record, or a position in a tuple. It is displayed as `.dest` or `[2]`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Selector {
+    Field(Symbol),
+    Position(usize),
+}
+
+impl Selector {
+    fn of(selection: &Expr) -> Option<Self> {
+        match &selection.kind {
+            ExprKind::Field(_, name) => Some(Self::Field(name.text)),
+            ExprKind::Index(_, indices) => match indices[..] {
+                [Expr {
+                    kind: ExprKind::Number(at),
+                    ..
+                }] => usize::try_from(at).ok().map(Self::Position),
+                _ => None,
+            },
+            _ => None,
+        }
+    }
+
+    /// Returns the selected part of a record or tuple that is written out.
+    pub(super) fn part<'a>(self, message: &Node<'a>) -> Option<Node<'a>> {
+        let part = match (self, &message.expr.kind) {
+            (Self::Field(field), ExprKind::Record(fields)) => {
+                &fields.iter().find(|(name, _)| name.text == field)?.1
+            }
+            (Self::Position(at), ExprKind::Tuple(items)) => items.get(at.checked_sub(1)?)?,
+            _ => return None,
+        };
+        Some(message.child(part))
+    }
+}
+
+impl fmt::Display for Selector {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Field(name) => write!(f, ".{name}"),
+            Self::Position(at) => write!(f, "[{at}]"),
+        }
+    }
 }
 
 /// One assignment to a global variable.
@@ -252,7 +298,7 @@ struct Walk<'a> {
     is_conditional: bool,
     foreign_reads: Vec<(Symbol, Span)>,
     reads: Vec<Read<'a>>,
-    address_fields: Vec<Symbol>,
+    address_fields: Vec<Selector>,
 }
 
 impl<'a> Walk<'a> {
@@ -499,7 +545,7 @@ impl<'a> Walk<'a> {
                 if !self.read(&set, ReadKind::Element(binding), &set) && !self.choice(name, &set) {
                     self.expr(&set);
                 }
-                scope.with(name, Meaning::Opaque)
+                scope.with(name, Meaning::Chosen(name, set))
             }
             Initial::None => scope.with(name, Meaning::Opaque),
         }
@@ -516,7 +562,7 @@ impl<'a> Walk<'a> {
 
         let test = set
             .scope
-            .with(name.text, Meaning::Renamed(chosen))
+            .with(name.text, Meaning::Chosen(chosen, set.clone()))
             .node(test);
         let tested = self.nonempty(&test);
         let is_choice = tested.is_some_and(|it| self.read(&it, ReadKind::Choice(candidates), set));
@@ -635,11 +681,9 @@ impl<'a> Walk<'a> {
             return;
         };
         for (field, id) in [(&left, &right), (&right, &left)] {
-            if let ExprKind::Field(_, name) = &field.argument().expr.kind {
-                if self.resolver.key(id) == "self" {
-                    self.address_fields.push(name.text);
-                }
-            }
+            let selector = Selector::of(field.argument().expr);
+            self.address_fields
+                .extend(selector.filter(|_| self.resolver.key(id) == "self"));
         }
     }
 

@@ -8,7 +8,7 @@ use super::updates::Collection;
 use super::views::Views;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::syntax::ast::{Unit, Variable};
+use crate::syntax::ast::{Expr, Unit, Variable};
 use crate::syntax::lex::TokenKind;
 use crate::syntax::region::{find_region, TLA};
 
@@ -109,7 +109,7 @@ fn variables(algorithm: &Algorithm, roles: &Roles, names: &FreshNames, edits: &m
                 if link.is_buffer_per_process {
                     let receivers = process_ids(algorithm, link.receivers.iter().copied());
                     let receiver = names.bound(&["receiver", "owner"]);
-                    let entry = Text::copy(initial.span);
+                    let entry = initial_buffer(algorithm, link, initial, &receiver, names);
                     edits.replace(
                         initial.span,
                         text!["[", receiver, " \\in ", receivers, " |-> ", entry, "]"],
@@ -163,6 +163,30 @@ fn line_break_before_code(algorithm: &Algorithm, span: Span) -> &'static str {
     } else {
         "\n"
     }
+}
+
+/// Returns the first value of the buffer of `receiver`, where `initial` is the variable's in the original.
+fn initial_buffer(
+    algorithm: &Algorithm,
+    link: &Link,
+    initial: &Expr,
+    receiver: &str,
+    names: &FreshNames,
+) -> Text {
+    let (Address::Field(field), false) = (&link.address, link.shape.is_empty) else {
+        return Text::copy(initial.span);
+    };
+
+    let message = names.bound(&["message", "first"]);
+    let all = algorithm.operand(initial);
+    let own = |set: &str| format!("{{{message} \\in {set} : {message}{field} = {receiver}}}");
+    Text::from(match link.collection {
+        Collection::Bag => format!(
+            "[{message} \\in {} |-> {all}[{message}]]",
+            own(&format!("DOMAIN {all}"))
+        ),
+        Collection::Queue | Collection::Set => own(&all),
+    })
 }
 
 /// Returns the initial value of a link without messages.

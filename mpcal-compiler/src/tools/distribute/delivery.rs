@@ -6,8 +6,7 @@
 use super::accesses::{Body, Read, Statement};
 use super::algorithm::{Algorithm, FreshNames};
 use super::edits::{text, Edits, Text};
-use super::inline::spelled;
-use super::node::{Coordinate, Dependence, Segment};
+use super::node::{Dependence, Segment};
 use super::receives::{self, Receive};
 use super::roles::{Address, Link, Roles};
 use super::updates::Collection;
@@ -236,11 +235,6 @@ impl<'a> Delivery<'_, 'a> {
 
         let path = &read.place.path[..link.depth()];
         let coordinates = self.body.resolver.coordinates(path);
-        let spell = |it: &Coordinate<'a>| {
-            it.node
-                .as_ref()
-                .map_or(it.key.clone(), |node| spelled(self.algorithm(), node))
-        };
         let entry = |indices: &[String]| {
             let is_nested = path.len() > 1;
             let is_tuple =
@@ -258,7 +252,10 @@ impl<'a> Delivery<'_, 'a> {
             transfer(link, &format!("{}[{subscripts}]", link.variable), &index)
         };
 
-        let mut indices: Vec<_> = coordinates.iter().map(spell).collect();
+        let mut indices: Vec<_> = coordinates
+            .iter()
+            .map(|it| it.text(self.algorithm()))
+            .collect();
         if coordinates
             .iter()
             .all(|it| it.dependence != Dependence::State)

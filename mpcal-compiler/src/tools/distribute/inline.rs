@@ -9,7 +9,7 @@ use super::edits::{text, Edits, Text};
 use super::node::{Meaning, Node, Place, Resolver, Segment};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::syntax::ast::{Macro, StmtKind};
+use crate::syntax::ast::{ExprKind, Macro, StmtKind};
 use crate::syntax::label::bodies;
 use crate::syntax::lex::TokenKind;
 
@@ -107,8 +107,21 @@ fn inline_call<'a>(algorithm: &'a Algorithm, call: &Node<'a>, edits: &mut Edits<
             });
     let expansion = Text::copy_with(body.expr.span, replacements.collect());
 
+    // `DOMAIN`, `SUBSET` and `UNION` bind tighter than a comparison, and than what may follow one.
+    let before = algorithm
+        .token_before(call.expr.span.start)
+        .map(|token| algorithm.slice(token.span));
+    let after = algorithm
+        .tokens_from(call.expr.span.end)
+        .first()
+        .map(|token| algorithm.slice(token.span));
+    let is_set = matches!(
+        body.expr.kind,
+        ExprKind::Prefix("DOMAIN" | "SUBSET" | "UNION", _)
+    );
+    let is_domain = is_set && before == Some("\\in") && matches!(after, Some(")" | ":" | ","));
     let needs_parentheses =
-        !algorithm.is_atomic(body.expr) && !is_delimited(algorithm, call.expr.span);
+        !algorithm.is_atomic(body.expr) && !is_delimited(algorithm, call.expr.span) && !is_domain;
     edits.replace(call.expr.span, parenthesized(expansion, needs_parentheses));
     Some(())
 }
@@ -188,7 +201,7 @@ impl<'a> Context<'a> {
                 Some(Meaning::Operator(operator, scope)) if operator.parameters.is_empty() => {
                     scope.node(&operator.body)
                 }
-                Some(Meaning::Renamed(new)) => {
+                Some(Meaning::Chosen(new, _)) if *new != name => {
                     replacements.push((at, Text::from(&**new)));
                     continue;
                 }

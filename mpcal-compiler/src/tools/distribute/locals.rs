@@ -158,17 +158,27 @@ fn entry(algorithm: &Algorithm, variable: &Variable, ids: &Expr) -> Option<Text>
 fn commented(algorithm: &Algorithm, moved: &Move<'_>) -> Text {
     let declaration = with_separator(algorithm, moved.variable);
     let whole = with_comments(algorithm, declaration);
-    let above = algorithm.slice(Span {
+    let above = Span {
         start: whole.start,
         end: declaration.start,
-    });
+    };
     let beside = algorithm.slice(Span {
         start: declaration.end,
         end: whole.end,
     });
 
-    let lines = above.lines().map(str::trim).filter(|line| !line.is_empty());
-    let above: String = lines.flat_map(|line| [line, "\n"]).collect();
+    let above = if above.start == above.end {
+        Text::default()
+    } else {
+        let length = algorithm.slice(above).trim_end().len() as u32;
+        text![
+            Text::copy(Span {
+                end: above.start + length,
+                ..above
+            }),
+            "\n"
+        ]
+    };
     let beside = format!(" {}", beside.trim().replace('\r', ""));
     text![above, moved.declaration.clone(), ";", beside.trim_end()]
 }

@@ -1,11 +1,13 @@
 //! The edits outside the algorithm: the module's name, its `EXTENDS`, and the definitions of a wrapper such as `MC.tla`.
 
+use super::accesses::children;
 use super::algorithm::{Algorithm, FreshNames};
 use super::edits::{Edits, Text};
+use super::node::{Node, Resolver, Scope};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Source, Span};
 use crate::base::symbol::Symbol;
-use crate::syntax::ast::{Module, Unit};
+use crate::syntax::ast::{Expr, ExprKind, Module, Unit};
 use crate::syntax::lex::{skip_trivia, Token, TokenKind};
 use crate::syntax::region::{replace_region, TLA};
 use crate::syntax::{parse_module, tokens_of};
@@ -171,9 +173,39 @@ pub(super) fn renamed(algorithm: &Algorithm, name: &str) -> String {
     edits.apply()
 }
 
-/// Returns the file with the definitions of `wrapper` at its end.
-pub(super) fn with_wrapper(algorithm: &Algorithm, wrapper: &Wrapper) -> String {
+/// Returns the functions whose `Cardinality` an assumption takes.
+pub(super) fn counted_functions<'a>(algorithm: &'a Algorithm) -> Vec<&'a Expr> {
+    let resolver = Resolver {
+        algorithm,
+        process: None,
+    };
+    let assumptions = algorithm.module.units.iter().filter_map(|unit| {
+        let Unit::Assume(condition) = unit else {
+            return None;
+        };
+        Some(Scope::default().node(condition))
+    });
+
+    let mut functions = Vec::new();
+    let mut todo: Vec<_> = assumptions.collect();
+    while let Some(node) = todo.pop() {
+        let counted = node.as_call("Cardinality").map(|[argument]| argument);
+        let is_function =
+            |it: &Node<'a>| matches!(resolver.unfold(it).expr.kind, ExprKind::Function(..));
+        functions.extend(counted.filter(is_function).map(|it| it.expr));
+        todo.extend(children(&node));
+    }
+    functions
+}
+
+/// Returns the file with the definitions of `wrapper` at its end, and with its assumptions counting domains instead of
+/// functions.
+pub(super) fn completed(algorithm: &Algorithm, wrapper: &Wrapper) -> String {
     let mut edits = Edits::new(algorithm);
+    for function in counted_functions(algorithm) {
+        edits.insert(function.span.start, "DOMAIN ");
+    }
+
     let end = module_end(algorithm.tokens_from(0));
     if let (Some(end), false) = (end, wrapper.definitions.is_empty()) {
         edits.insert(

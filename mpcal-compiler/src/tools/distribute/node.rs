@@ -32,9 +32,10 @@ pub(super) enum Meaning<'a> {
     Value(Node<'a>),
     /// An operator of a `LET`.
     Operator(&'a Definition, Scope<'a>),
-    /// The variable of a set filter, which stands for the element that `with` chooses under the given name.
-    Renamed(Symbol),
-    /// The meaning of `@`.
+    /// The element that `with` chooses from a set, under the given name. The variable of a filter in that set has this
+    /// meaning too.
+    Chosen(Symbol, Node<'a>),
+    /// The old value of a place, which is the meaning of `@`.
     OldValue(Place<'a>),
     /// A name whose value is known only at run time.
     Opaque,
@@ -70,8 +71,16 @@ pub(super) struct Coordinate<'a> {
     /// A text that is equal for equal expressions. It is `self` for the process's own id.
     pub(super) key: String,
     pub(super) dependence: Dependence,
-    /// `None` for a field.
+    /// `None` if `key` is the text of the component.
     pub(super) node: Option<Node<'a>>,
+}
+
+impl Coordinate<'_> {
+    /// Returns the component as a process or procedure can write it.
+    pub(super) fn text(&self, algorithm: &Algorithm) -> String {
+        let spelled = |node| super::inline::spelled(algorithm, node);
+        self.node.as_ref().map_or_else(|| self.key.clone(), spelled)
+    }
 }
 
 impl<'a> Scope<'a> {
@@ -273,6 +282,7 @@ impl<'a> Resolver<'a> {
     pub(super) fn variable(self, name: Symbol, span: Span, scope: &Scope<'a>) -> Option<Place<'a>> {
         match scope.lookup(&name) {
             Some(Meaning::MacroArgument(node)) => self.place(node),
+            Some(Meaning::OldValue(place)) => Some(place.clone()),
             Some(_) => None,
             None => {
                 let tokens = self.algorithm.tokens(span);
@@ -319,6 +329,10 @@ impl<'a> Resolver<'a> {
                     let first = self.value(&indices[0]);
                     if let (ExprKind::Tuple(items), 1) = (&first.expr.kind, indices.len()) {
                         coordinates.extend(items.iter().map(|item| of_node(first.child(item))));
+                    } else if let Some(pair) =
+                        self.chosen_pair(&first).filter(|_| indices.len() == 1)
+                    {
+                        coordinates.extend(pair);
                     } else {
                         coordinates.extend(indices.iter().cloned().map(of_node));
                     }
@@ -326,6 +340,78 @@ impl<'a> Resolver<'a> {
             }
         }
         coordinates
+    }
+
+    /// Returns the components of `e` in `with (e \in S)`, if all of `S` are pairs with one fixed component, such as the
+    /// edges that end at `self`.
+    pub(super) fn chosen_pair(self, node: &Node<'a>) -> Option<[Coordinate<'a>; 2]> {
+        let ExprKind::Name(name) = &node.expr.kind else {
+            return None;
+        };
+        let Meaning::Chosen(name, set) = node.scope.lookup(name)? else {
+            return None;
+        };
+
+        let (position, fixed) = self.fixed_component(set, MAX_UNFOLDING)?;
+        Some([1, 2].map(|at| {
+            if at == position {
+                Coordinate {
+                    key: self.key(&fixed),
+                    dependence: self.dependence(&fixed),
+                    node: Some(fixed.clone()),
+                }
+            } else {
+                Coordinate {
+                    key: format!("{name}[{at}]"),
+                    dependence: Dependence::State,
+                    node: None,
+                }
+            }
+        }))
+    }
+
+    /// Returns the position, counted from 1, and the value of the component that all pairs of `set` have in common.
+    fn fixed_component(self, set: &Node<'a>, fuel: usize) -> Option<(i64, Node<'a>)> {
+        let set = self.value(set);
+        let fuel = fuel.checked_sub(1)?;
+        let is_fixed = |node: &Node<'a>| self.dependence(node) != Dependence::State;
+        match &set.expr.kind {
+            ExprKind::Map(pair, bindings) => {
+                let ExprKind::Tuple(components) = &pair.kind else {
+                    return None;
+                };
+                let scope = set.scope.with_bindings(bindings);
+                let nodes = components.iter().map(|component| scope.node(component));
+                (1..)
+                    .zip(nodes)
+                    .find(|(_, node)| components.len() == 2 && is_fixed(node))
+            }
+            ExprKind::Filter(binding, test) => {
+                let scope = set.scope.with_bindings(std::slice::from_ref(binding));
+                let selected = |conjunct| {
+                    let (component, value) = scope.node(conjunct).as_infix(Op::Equal)?;
+                    let ExprKind::Index(pair, position) = &component.expr.kind else {
+                        return None;
+                    };
+                    let is_pair = scope.node(pair).is_name(binding.names.first()?.text);
+                    let position = (1..=2).find(|at| scope.node(&position[0]).is_number(*at))?;
+                    (is_pair && is_fixed(&value)).then_some((position, value))
+                };
+                let tested = super::accesses::conjuncts(test)
+                    .into_iter()
+                    .find_map(selected);
+                tested.or_else(|| self.fixed_component(&set.child(binding.set.as_deref()?), fuel))
+            }
+            // A work list starts with the pairs that it will ever have.
+            ExprKind::Name(name) if set.scope.lookup(name).is_none() => {
+                let local = code(self.process?)
+                    .0
+                    .iter()
+                    .find(|it| it.name.text == *name)?;
+                self.fixed_component(&Scope::default().node(initializer(&local.initial)?), fuel)
+            }
+            _ => self.fixed_component(&set.as_infix(Op::Difference)?.0, fuel),
+        }
     }
 
     /// Unfolds `node`, and also replaces a name that has a known value.
@@ -363,7 +449,7 @@ impl<'a> Resolver<'a> {
             let is_reference = references.iter().any(|(_, span)| *span == token.span);
             match (token.kind, node.scope.lookup(text).filter(|_| is_reference)) {
                 (TokenKind::Symbol(symbol), _) => symbol.to_owned(),
-                (_, Some(Meaning::Renamed(name))) => name.to_string(),
+                (_, Some(Meaning::Chosen(name, _))) => name.to_string(),
                 (
                     _,
                     Some(
@@ -390,7 +476,7 @@ impl<'a> Resolver<'a> {
             Some(Meaning::Operator(operator, scope)) => {
                 self.dependence(&scope.node(&operator.body))
             }
-            Some(Meaning::Renamed(_) | Meaning::OldValue(_) | Meaning::Opaque) => Dependence::State,
+            Some(Meaning::Chosen(..) | Meaning::OldValue(_) | Meaning::Opaque) => Dependence::State,
             None => self.dependence_of_name(name),
         });
         dependences.max().unwrap_or(Dependence::Constants)

@@ -255,37 +255,39 @@ fn link_assumptions(
     }
 
     if let Some(capacity) = &link.capacity {
-        let length = views.expand(&format!(
-            "Len(#Queued({name}'[{index}])) > Len(#Queued({inbox}))"
-        ));
+        let queue = views.entry(link, &index, &subscripts(link, &index), None);
         assumptions.push(Assumption {
-            name: format!("{title}HasOneBound"),
+            name: format!("LengthOf{title}IsKnown"),
             explanation: format!(
-                "The original assumes that a queue in `{variable}` holds at most {capacity} messages. A link bounds only those \
-                 of each sender, and not one that the receiver has looked at, so the last step sends one more."
+                "The original assumes that a sender knows whether a queue in `{variable}` has fewer than {capacity} messages. A \
+                 `BoundedLink` waits only in the step that sends, counts each sender's messages separately, and does not count \
+                 one that the receiver has looked at. The last step ignores a full queue."
             ),
-            action: for_some_inbox(length),
+            action: for_some_inbox(format!("Len({queue}) >= ({capacity})")),
         });
     }
     assumptions
 }
 
-/// Returns the condition that a message on its way to the inbox `index` is there twice, or has also arrived.
-fn has_copies(link: &Link, index: &str, views: &mut Views) -> String {
-    let inbox = format!("{}[{index}]", link.name);
-    let subscripts = match (&link.address, link.depth()) {
+/// Returns the path to the buffer of the inbox `index`.
+fn subscripts(link: &Link, index: &str) -> String {
+    match (&link.address, link.depth()) {
         (Address::Receiver(_) | Address::Field(_), _) => String::new(),
         (Address::Indices(_), 1) => format!("[{index}]"),
         (Address::Indices(_), _) => format!("[{index}[1]][{index}[2]]"),
-    };
+    }
+}
 
+/// Returns the condition that a message on its way to the inbox `index` is there twice, or has also arrived.
+fn has_copies(link: &Link, index: &str, views: &mut Views) -> String {
+    let inbox = format!("{}[{index}]", link.name);
     let mut condition =
         format!("\\E $message \\in #InFlight({inbox}) : #Bagged({inbox})[$message] > 1");
     if link.has_buffer() {
         let _ = write!(
             condition,
             " \\/ $message \\in {}",
-            views.buffer(link, &subscripts)
+            views.buffer(link, &subscripts(link, index))
         );
     }
     views.expand(&condition)

@@ -81,6 +81,24 @@ pub(super) fn foreign_locals(bodies: &[Body<'_>], out: &mut Diagnostics) {
     }
 }
 
+/// Warns about each `Cardinality` of a function in an assumption, which the converted model repairs.
+pub(super) fn function_sizes(algorithm: &Algorithm, out: &mut Diagnostics) {
+    for function in super::module::counted_functions(algorithm) {
+        let text = algorithm.one_line(function.span);
+        out.push(
+            Diagnostic::warning(
+                "always-fails",
+                function.span,
+                format!("`Cardinality` needs a set, but `{text}` is a function"),
+            )
+            .because("neither TLC nor a node can evaluate this assumption")
+            .help(format!(
+                "write `DOMAIN {text}`, as the converted model does"
+            )),
+        );
+    }
+}
+
 /// Warns about each initial value that the nodes would draw independently.
 pub(super) fn random_values(algorithm: &Algorithm, roles: &Roles, out: &mut Diagnostics) {
     for variable in &algorithm.block.variables {
@@ -182,9 +200,9 @@ fn warning(obstacle: &Obstacle<'_, '_>, access: &Access<'_, '_>) -> Diagnostic {
             "wait for an acknowledgement, or for a `Timeout` whose condition is this test; `BoundedLink` limits a queue",
         ),
         Cause::CompetingReceivers => (
-            format!("`{process}` takes a message from `{name}`, which several processes share"),
-            "nodes would have to agree on which of them gets the message",
-            "give each process its own inbox, as in `inbox[self]`, or let one process hand out the messages",
+            format!("`{process}` removes an element of `{name}`, which several processes share"),
+            "nodes would have to agree on which of them gets it",
+            "give each process its own inbox, as in `inbox[self]`, or let one process hand out the elements",
         ),
         Cause::Oracle => (
             format!("`{process}` reads `{name}`, which another process assigns"),

@@ -1,6 +1,6 @@
 //! The role of each global variable on a cluster: a process's own state, a link, a set of messages, or shared state.
 
-use super::accesses::{Body, ReadKind};
+use super::accesses::{Body, ReadKind, Selector};
 use super::algorithm::{capitalized, single_id, Algorithm, FreshNames};
 use super::node::Dependence;
 use super::ownership::{accesses, remote, sole_process, Access, Entries};
@@ -10,7 +10,7 @@ use super::shape::Shape;
 use super::updates::{Change, Collection, Effect};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::syntax::ast::{ExprKind, StmtKind, Variable};
+use crate::syntax::ast::{StmtKind, Variable};
 
 /// The names of the field with a message's receiver, in order of preference.
 const ADDRESS_FIELDS: [&str; 6] = ["dest", "dst", "to", "receiver", "destination", "recipient"];
@@ -45,6 +45,8 @@ pub(super) struct Link {
     /// `true` if the buffer gets the receiver's id as a further index, because the variable's own indices do not say which
     /// node has an entry.
     pub(super) is_buffer_per_process: bool,
+    /// `true` if the coordinate that names the receiver is always its process id.
+    pub(super) is_owner_id: bool,
     /// `true` if each inbox evidently has one sender, so that the link keeps the order of all its messages.
     pub(super) has_one_sender: bool,
     /// The length below which the senders wait for a queue to be, as text.
@@ -65,7 +67,7 @@ pub(super) enum Address {
     /// The id of the only receiver, as text.
     Receiver(String),
     /// A field of the message.
-    Field(Symbol),
+    Field(Selector),
 }
 
 impl Link {
@@ -335,7 +337,17 @@ impl<'b, 'a> Candidate<'_, 'b, 'a> {
             Address::Indices(None) | Address::Receiver(_) => false,
             Address::Field(_) => true,
         };
-        if is_buffer_per_process && !shape.is_empty {
+
+        // With a first message in every buffer, only the receiver's id tells which one counts.
+        let is_id = |position: usize| {
+            let owner =
+                |access: &Access<'b, 'a>| access.coordinates(depth)?.into_iter().nth(position);
+            receiving
+                .iter()
+                .all(|access| owner(access).is_some_and(|it| it.key == "self"))
+        };
+        let is_owner_id = matches!(address, Address::Indices(Some(position)) if is_id(position));
+        if is_buffer_per_process && !shape.is_empty && !is_owner_id && depth > 0 {
             return Err((Cause::UnknownShape, sends));
         }
 
@@ -347,6 +359,7 @@ impl<'b, 'a> Candidate<'_, 'b, 'a> {
             address,
             receive: Receive::Deliver,
             is_buffer_per_process,
+            is_owner_id,
             has_one_sender: has_one_sender(&sends, depth),
             capacity,
             receivers,
@@ -474,7 +487,7 @@ impl<'b, 'a> Candidate<'_, 'b, 'a> {
         receiving: &[Access<'b, 'a>],
         collection: Collection,
     ) -> Result<Address, Rejection<'b, 'a>> {
-        let fields_of = |access: &Access<'b, 'a>| -> Vec<Symbol> {
+        let fields_of = |access: &Access<'b, 'a>| -> Vec<Selector> {
             let statements = access.body.all().into_iter();
             statements
                 .flat_map(|it| it.address_fields.iter().copied())
@@ -488,12 +501,26 @@ impl<'b, 'a> Candidate<'_, 'b, 'a> {
             let tested = fields_of(declaration);
             fields.retain(|field| tested.contains(field));
         }
-        fields.retain(|field| sends.iter().all(|send| has_address(send, *field)));
-        fields.sort_by_key(|field| {
-            ADDRESS_FIELDS
+        let has_field = |send: &Access<'b, 'a>, field| {
+            Sends::has_field(send.body.resolver, send.effect()?, field)
+        };
+        fields.retain(|field| {
+            sends
                 .iter()
-                .position(|it| field == it)
-                .unwrap_or(usize::MAX)
+                .any(|send| has_field(send, *field) == Some(true))
+        });
+        fields.sort_by_key(|field| {
+            let is_named = |name: &&str| *field == Selector::Field(Symbol::from(*name));
+            let lacks_field = sends
+                .iter()
+                .any(|send| has_field(send, *field) == Some(false));
+            (
+                lacks_field,
+                ADDRESS_FIELDS
+                    .iter()
+                    .position(is_named)
+                    .unwrap_or(usize::MAX),
+            )
         });
         if let Some(field) = fields.first().filter(|_| collection != Collection::Queue) {
             return Ok(Address::Field(*field));
@@ -501,28 +528,30 @@ impl<'b, 'a> Candidate<'_, 'b, 'a> {
 
         let mut removals = receiving.to_vec();
         removals.retain(|access| access.effect().is_some());
-        Err(match sole_process(&removals) {
-            Some(owner) => (Cause::RemoteInbox, without_process(receiving, owner)),
-            None if removals.is_empty() => (Cause::CommonVariable, receiving.to_vec()),
-            None => (Cause::CompetingReceivers, removals),
-        })
+        let mut writes = removals.clone();
+        writes.extend(sends);
+        if removals.is_empty() || sole_process(&writes).is_some() {
+            return Err(self.shared_state());
+        }
+
+        // Beside the one process that takes messages in the usual way, any other loses or corrupts them.
+        let mut takes = removals.clone();
+        takes.retain(|it| {
+            it.effect()
+                .is_some_and(|it| !matches!(it.change, Change::Replace(_)))
+        });
+        Err(
+            match sole_process(&removals).or_else(|| sole_process(&takes)) {
+                Some(owner) => (Cause::RemoteInbox, without_process(receiving, owner)),
+                None => (Cause::CompetingReceivers, removals),
+            },
+        )
     }
 }
 
 fn without_process<'b, 'a>(accesses: &[Access<'b, 'a>], process: usize) -> Vec<Access<'b, 'a>> {
     let others = accesses.iter().filter(|access| access.process != process);
     others.copied().collect()
-}
-
-/// Returns `true` unless the messages of `send` evidently lack `field`.
-fn has_address(send: &Access<'_, '_>, field: Symbol) -> bool {
-    let Some(Change::Add(_, message)) = send.effect().map(|effect| &effect.change) else {
-        return true;
-    };
-    match &send.body.resolver.value(message).expr.kind {
-        ExprKind::Record(fields) => fields.iter().any(|(name, _)| name.text == field),
-        _ => true,
-    }
 }
 
 fn has_one_sender(sends: &[Access<'_, '_>], depth: usize) -> bool {

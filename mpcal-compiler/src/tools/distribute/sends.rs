@@ -1,6 +1,6 @@
 //! The statement that sends the messages of one effect: a write to the link, a broadcast or a batch.
 
-use super::accesses::Update;
+use super::accesses::{Selector, Update};
 use super::algorithm::FreshNames;
 use super::edits::{text, Text};
 use super::inline::{Context, Inline};
@@ -21,6 +21,24 @@ pub(super) struct Sends<'r, 'a> {
 }
 
 impl<'a> Sends<'_, 'a> {
+    /// Returns whether the messages of `effect` have `field`, or `None` if their text does not show it.
+    pub(super) fn has_field(
+        resolver: Resolver<'a>,
+        effect: &Effect<'a>,
+        field: Selector,
+    ) -> Option<bool> {
+        match &effect.change {
+            Change::Add(_, message) => {
+                let message = resolver.value(message);
+                let is_written_out =
+                    matches!(message.expr.kind, ExprKind::Record(_) | ExprKind::Tuple(_));
+                is_written_out.then(|| field.part(&message).is_some())
+            }
+            Change::AddAll(_, set) => addressed_messages(resolver, set, field).map(|_| true),
+            Change::Take | Change::Remove(..) | Change::Replace(_) => None,
+        }
+    }
+
     /// Returns `true` if `effect` has a form that [`Self::statement`] can write.
     pub(super) fn is_supported(
         resolver: Resolver<'a>,
@@ -30,6 +48,9 @@ impl<'a> Sends<'_, 'a> {
         match (&effect.change, address) {
             (Change::AddAll(_, set), Address::Field(field)) => {
                 addressed_messages(resolver, set, *field).is_some()
+            }
+            (Change::Add(..), Address::Field(field)) => {
+                Self::has_field(resolver, effect, *field) != Some(false)
             }
             (Change::AddAll(collection, _), _) => {
                 effect.loops.is_empty() && *collection != Collection::Bag
@@ -119,9 +140,13 @@ impl<'a> Sends<'_, 'a> {
             Address::Indices(_) => context.indices(&effect.place.path),
             Address::Receiver(id) => Ok(Text::from(&**id)),
             Address::Field(field) => {
-                let listed = field_value(self.resolver, message, *field)
+                let listed = field
+                    .part(&self.resolver.unfold(message))
                     .and_then(|it| context.expr(&it).ok());
-                listed.map_or_else(|| Ok(text![context.operand(message)?, ".", &**field]), Ok)
+                listed.map_or_else(
+                    || Ok(text![context.operand(message)?, field.to_string()]),
+                    Ok,
+                )
             }
         }
     }
@@ -260,20 +285,11 @@ fn literal<'a>(
     }
 }
 
-fn field_value<'a>(resolver: Resolver<'a>, message: &Node<'a>, field: Symbol) -> Option<Node<'a>> {
-    let record = resolver.unfold(message);
-    let ExprKind::Record(fields) = &record.expr.kind else {
-        return None;
-    };
-    let (_, value) = fields.iter().find(|(name, _)| name.text == field)?;
-    Some(record.child(value))
-}
-
 /// Returns the binding and the message of `{message : n \in S}` if each message is addressed to `n`.
 fn addressed_messages<'a>(
     resolver: Resolver<'a>,
     set: &Node<'a>,
-    field: Symbol,
+    field: Selector,
 ) -> Option<(&'a Binding, Node<'a>)> {
     let mut set = resolver.unfold(set);
     if let Some([elements]) = set.as_call("SetToBag") {
@@ -293,6 +309,6 @@ fn addressed_messages<'a>(
     let [name] = &names[..] else { return None };
 
     let message = set.scope.with(name.text, Meaning::Opaque).node(message);
-    let receiver = field_value(resolver, &message, field)?;
+    let receiver = field.part(&resolver.unfold(&message))?;
     receiver.is_name(name.text).then_some((binding, message))
 }

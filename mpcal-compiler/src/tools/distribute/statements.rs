@@ -9,7 +9,7 @@ use super::accesses::{conjuncts, Body, Read, ReadKind, Statement, Update};
 use super::algorithm::{contains, initializer, Algorithm, FreshNames};
 use super::edits::{text, Edits, Text};
 use super::inline::{Context, Inline};
-use super::node::{Place, Resolver, Scope, Segment};
+use super::node::{Coordinate, Place, Resolver, Scope, Segment};
 use super::receives::{self, is_guard, is_head, Receive};
 use super::roles::{Address, Link, Role, Roles};
 use super::sends::Sends;
@@ -153,7 +153,9 @@ impl<'r, 'a> Rewriter<'r, 'a> {
 
     /// Returns the text that reads the inbox of `place` from its link. `written` is the text that denotes `place`.
     fn receive(&self, link: &Link, place: &Place<'a>, written: Span) -> Result<Text, Inline<'a>> {
-        let is_unchanged = matches!(place.path[..], [Segment::Index(_)]) && link.depth() == 1;
+        let is_unchanged = matches!(place.path[..], [Segment::Index(_)])
+            && link.depth() == 1
+            && self.chosen_pair(place).is_none();
         let is_own =
             contains(self.statement.syntax.span, written) && self.algorithm().slice(written) != "@";
         if is_unchanged && is_own {
@@ -162,17 +164,35 @@ impl<'r, 'a> Rewriter<'r, 'a> {
 
         self.context.require_visible(place.root)?;
         let index = match link.address {
-            Address::Indices(_) => self.context.indices(&place.path[..link.depth()])?,
+            Address::Indices(_) => self.inbox(link, place)?,
             Address::Receiver(_) | Address::Field(_) => Text::from("self"),
         };
         Ok(text![&*link.name, "[", index, "]"])
+    }
+
+    /// Returns the index of the inbox of `place`. A chosen pair is spelled out, because a node finds its inboxes by the
+    /// fixed component.
+    fn inbox(&self, link: &Link, place: &Place<'a>) -> Result<Text, Inline<'a>> {
+        let Some(pair) = self.chosen_pair(place) else {
+            return self.context.indices(&place.path[..link.depth()]);
+        };
+        let [first, second] = pair.map(|it| it.text(self.algorithm()));
+        Ok(text!["<<", first, ", ", second, ">>"])
+    }
+
+    fn chosen_pair(&self, place: &Place<'a>) -> Option<[Coordinate<'a>; 2]> {
+        let Segment::Index(indices) = place.path.first()? else {
+            return None;
+        };
+        let [index] = &indices[..] else { return None };
+        self.resolver.chosen_pair(&self.resolver.value(index))
     }
 
     /// Returns the call of the macro that waits until the buffer of `place` has a message.
     fn wait(&self, link: &Link, place: &Place<'a>) -> Result<Text, Inline<'a>> {
         self.context.require_visible(place.root)?;
         let inbox = &place.path[..link.depth()];
-        let indices = self.context.indices(inbox)?;
+        let indices = self.inbox(link, place)?;
         let is_tuple = matches!(inbox, [Segment::Index(list)] if list.len() > 1);
         let argument = if is_tuple {
             text!["<<", indices, ">>"]

@@ -3,10 +3,11 @@
 //! The assigned value is taken apart as far as it derives from the variable's old value, so `q[p] := Append(@, m)` and
 //! `q := Send(q, p, m)` have the same effect. An effect without a pattern replaces its place.
 
-use super::node::{Meaning, Node, Place, Resolver, Segment};
+use super::accesses::{children, conjuncts};
+use super::node::{Meaning, Node, Place, Resolver, Scope, Segment};
 use crate::base::operators::Op;
 use crate::base::symbol::Symbol;
-use crate::syntax::ast::{Binding, ExprKind, PathSegment};
+use crate::syntax::ast::{Binding, Expr, ExprKind, PathSegment};
 
 /// The depth to which a value is taken apart. It ends the unfolding of a recursive operator.
 const MAX_DEPTH: usize = 24;
@@ -183,53 +184,81 @@ impl<'a> Decomposition<'a> {
         bindings: &'a [Binding],
         body: &Node<'a>,
     ) -> Option<Vec<Effect<'a>>> {
-        let scope = body.scope.with_bindings(bindings);
-        let index = self.own_entry(place, bindings, &scope.node(body.expr))?;
+        let mut scope = body.scope.with_bindings(bindings);
+        let (base, index, mut effects) = self.own_entry(place, bindings, &scope.node(body.expr))?;
+        if let (ExprKind::Name(name), false) = (&base.kind, effects.is_empty()) {
+            // The constructor goes on from an updated value, as in `Multicast(Receive(msgs, m), peers)`.
+            scope = scope.with(*name, Meaning::OldValue(place.clone()));
+        }
         let entry = place.extended([index]);
 
-        // `IF n = p THEN … ELSE …` updates the single entry `p`.
-        let mut effects = Vec::new();
-        let mut excluded = Vec::new();
+        // The branches of `IF … ELSE IF …` are taken one by one, because one such as `n = self` updates a single entry.
+        let mut excluded: Vec<&'a Expr> = Vec::new();
         let mut rest = self.resolver.unfold(&scope.node(body.expr));
-        while let (ExprKind::If(condition, then, otherwise), [binding]) =
-            (&rest.expr.kind, bindings)
-        {
-            let condition = rest.child(condition);
-            let Some(target) = self.single_index(binding, &condition) else {
-                break;
-            };
+        let mut in_loop = Vec::new();
+        while let ExprKind::If(condition, then, otherwise) = &rest.expr.kind {
+            let earlier =
+                |scope: &Scope<'a>, all, condition| guarded(all, &(scope.node(condition), false));
+            if let Some((name, target)) =
+                self.single_index(bindings, &rest.child(condition), Op::Equal)
+            {
+                let scope = rest.scope.with(name, Meaning::Substituted(target.clone()));
+                let is_refuted = |condition: &'a Expr| {
+                    let mut tests = conjuncts(condition).into_iter().map(|it| rest.child(it));
+                    tests.any(|test| {
+                        let other = self.single_index(bindings, &test, Op::NotEqual);
+                        other.is_some_and(|(_, other)| {
+                            self.resolver.key(&other) == self.resolver.key(&target)
+                        })
+                    })
+                };
 
-            let name = binding.names[0].text;
-            let scope = rest.scope.with(name, Meaning::Substituted(target.clone()));
-            let single = place.extended([Segment::Index(vec![target])]);
-            let found = self.effects(&single, &scope.node(then));
-            let rebound = |(c, _): &(Node<'a>, bool)| (scope.node(c.expr), false);
-            effects.extend(
-                excluded
+                let single = place.extended([Segment::Index(vec![target.clone()])]);
+                let open = excluded
                     .iter()
-                    .map(rebound)
-                    .fold(found, |all, c| guarded(all, &c)),
-            );
-
-            excluded.push((condition, false));
-            rest = self.resolver.unfold(&rest.child(otherwise));
+                    .copied()
+                    .filter(|condition| !is_refuted(condition));
+                effects.extend(
+                    open.fold(self.effects(&single, &scope.node(then)), |all, it| {
+                        earlier(&scope, all, it)
+                    }),
+                );
+            } else {
+                let found = guarded(
+                    self.derived(&entry, &rest.child(then))?,
+                    &(rest.child(condition), true),
+                );
+                in_loop.extend(
+                    excluded
+                        .iter()
+                        .fold(found, |all, it| earlier(&rest.scope, all, it)),
+                );
+            }
+            excluded.push(condition);
+            rest = rest.child(otherwise);
         }
 
-        let others = excluded.iter().fold(self.derived(&entry, &rest)?, guarded);
-        for mut effect in others {
+        let last = self.derived(&entry, &rest)?;
+        in_loop.extend(
+            excluded
+                .iter()
+                .fold(last, |all, it| guarded(all, &(rest.child(it), false))),
+        );
+        for effect in &mut in_loop {
             effect.loops.splice(0..0, bindings);
-            effects.push(effect);
         }
+        effects.append(&mut in_loop);
         Some(effects)
     }
 
-    /// Returns the index with which `body` reads the entry of `place` at the names of `bindings`.
+    /// Finds `base[n]` in `body`, where `bindings` bind `n` and `base` derives from `place`. Returns `base`, the index, and
+    /// the effects that lead to `base`.
     fn own_entry(
         self,
         place: &Place<'a>,
         bindings: &[Binding],
         body: &Node<'a>,
-    ) -> Option<Segment<'a>> {
+    ) -> Option<(&'a Expr, Segment<'a>, Vec<Effect<'a>>)> {
         let names = bindings.iter().flat_map(|binding| &binding.names);
         let names: Vec<_> = names.map(|name| name.text.to_string()).collect();
         let expected = format!("[{}]", names.join(", "));
@@ -237,38 +266,45 @@ impl<'a> Decomposition<'a> {
         let mut todo = vec![body.clone()];
         for _ in 0..MAX_DEPTH * MAX_DEPTH {
             let node = self.resolver.unfold(&todo.pop()?);
-            let Some(found) = self.resolver.place(&node) else {
-                todo.extend(super::accesses::children(&node));
-                continue;
-            };
-            let Some(index) = found.path.get(place.path.len()) else {
-                continue;
-            };
-            let is_entry = self.resolver.path_key(std::slice::from_ref(index)) == expected;
-            if is_entry
-                && self
-                    .resolver
-                    .is_same_place(place, &found.truncated(place.path.len()))
-            {
-                return Some(index.clone());
+            if let ExprKind::Index(base, indices) = &node.expr.kind {
+                let index = Segment::Index(indices.iter().map(|it| node.child(it)).collect());
+                if self.resolver.path_key(std::slice::from_ref(&index)) == expected {
+                    if let Some(effects) = self.derived(place, &node.child(base)) {
+                        return Some((base, index, effects));
+                    }
+                }
             }
+            todo.extend(children(&node));
         }
         None
     }
 
-    /// Returns `p` if `condition` is `n = p`, where `binding` binds `n` alone.
-    fn single_index(self, binding: &Binding, condition: &Node<'a>) -> Option<Node<'a>> {
-        let ([name], false) = (&binding.names[..], binding.tuple) else {
+    /// Returns `n` and `p` if `test` compares them with `op`, where `bindings` bind `n` alone.
+    fn single_index(
+        self,
+        bindings: &[Binding],
+        test: &Node<'a>,
+        op: Op,
+    ) -> Option<(Symbol, Node<'a>)> {
+        let [Binding {
+            names,
+            tuple: false,
+            ..
+        }] = bindings
+        else {
             return None;
         };
-        let (left, right) = condition.as_infix(Op::Equal)?;
-        let other = [(&left, &right), (&right, &left)]
-            .into_iter()
-            .find_map(|(one, other)| one.is_name(name.text).then_some(other))?;
+        let [name] = &names[..] else { return None };
+        let (left, right) = test.as_infix(op)?;
+        let other = if left.is_name(name.text) {
+            right
+        } else {
+            Some(left).filter(|_| right.is_name(name.text))?
+        };
 
         let references = self.resolver.algorithm.references(other.expr.span);
         let is_free = references.iter().all(|(found, _)| *found != name.text);
-        is_free.then(|| other.clone())
+        is_free.then_some((name.text, other))
     }
 
     fn operation(self, place: &Place<'a>, value: &Node<'a>) -> Option<Vec<Effect<'a>>> {

@@ -188,7 +188,13 @@ impl Views {
     }
 
     /// Returns the collection at `index` of the link, which is at `subscripts` of the buffer.
-    fn entry(&mut self, link: &Link, index: &str, subscripts: &str, order: Option<&str>) -> String {
+    pub(super) fn entry(
+        &mut self,
+        link: &Link,
+        index: &str,
+        subscripts: &str,
+        order: Option<&str>,
+    ) -> String {
         let in_transit = self.in_transit(link, index, order);
         if !link.has_buffer() {
             return in_transit;
@@ -202,6 +208,20 @@ impl Views {
         let variable = link.variable;
         if !link.is_buffer_per_process {
             return format!("{variable}{subscripts}");
+        }
+
+        if let (Address::Indices(Some(position)), true) = (&link.address, link.is_owner_id) {
+            let indices: Vec<_> = subscripts[1..subscripts.len() - 1].split("][").collect();
+            let owner = match indices[..] {
+                [tuple] => format!("{tuple}[{}]", position + 1),
+                _ => indices[*position].to_owned(),
+            };
+            let empty = if link.collection == Collection::Set {
+                "{}"
+            } else {
+                "<<>>"
+            };
+            return format!("(IF {owner} \\in DOMAIN {variable} THEN {variable}[{owner}]{subscripts} ELSE {empty})");
         }
 
         let owner = self.names.bound(&["receiver", "owner"]);
