@@ -16,6 +16,7 @@
 
 mod ghost;
 mod history;
+mod initial;
 mod link;
 mod lost_disk;
 pub(crate) mod progress;
@@ -35,6 +36,7 @@ use mpcal_values::steps::Access;
 use mpcal_values::{Data, Function, Value};
 
 use self::ghost::{Ghosts, MappedAccess, Operation};
+use self::initial::InitialStates;
 use crate::engine::context::{describe_fault, ModelContext, NamedPredicate, PredicateKind};
 use crate::engine::interpreted::Interpreted;
 
@@ -70,6 +72,7 @@ struct Observer {
     /// The state of the model that corresponds to the running simulation, reconstructed from the values that the
     /// simulated nodes expose. It starts as the model's first initial state.
     state: State,
+    initial: InitialStates,
     /// The initial snapshots of processes that have just started or restarted, keyed by process index. Each is paired
     /// with the name of the simulated node that runs the process.
     ///
@@ -183,8 +186,8 @@ impl Observer {
             .initial()
             .map_err(|fault| describe_fault(&shared.sources, &fault))?;
         let state = states
-            .into_iter()
-            .next()
+            .first()
+            .cloned()
             .ok_or("the model has no initial state")?;
         let mut hidden = BTreeMap::new();
         for at in shared.program.history_globals() {
@@ -227,6 +230,7 @@ impl Observer {
             wiped: BTreeSet::new(),
             crashed: BTreeSet::new(),
             state,
+            initial: InitialStates::new(states),
             starting: BTreeMap::new(),
             nodes: BTreeMap::new(),
             owners: BTreeMap::new(),
@@ -363,6 +367,8 @@ impl Observer {
 
     /// Merges the snapshots of the processes that have started on `node` since its last step.
     fn apply_starts(&mut self, node: &str) {
+        self.apply_choices();
+
         let starting: Vec<_> = self
             .starting
             .extract_if(.., |_, (of, _)| of == node)
@@ -619,6 +625,9 @@ impl Observe for Observer {
             if let Err(why) = registered {
                 self.hidden.entry(variable).or_insert(why);
             }
+        }
+        if !self.nodes.contains_key(&n) {
+            self.initial.note_start(n, archetype);
         }
         if let Some(other) = self
             .nodes

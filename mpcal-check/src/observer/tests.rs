@@ -464,3 +464,45 @@ fn only_a_property_that_reads_a_history_variable_is_refused() {
         "{refusal}"
     );
 }
+
+#[test]
+fn a_process_that_has_not_stepped_follows_the_choices_of_the_others() {
+    let text = r"---- MODULE m ----
+        EXTENDS Integers
+        (* --mpcal M {
+          archetype Peer(first) variables leads = (self = first); { act: skip; }
+          variables leader \in 1..3;
+          process (peer \in 1..3) == instance Peer(leader);
+        } *)
+        OneLeader == \A p, q \in 1..3 : leads[p] /\ leads[q] => p = q
+        NotLast == ~leads[3]
+        ====";
+
+    // Only the second process starts.
+    let observe = |invariant: &str, leader: i64| {
+        let options = Options {
+            configuration: Some(Source::new("m.cfg", format!("INVARIANT {invariant}"))),
+            ..Options::default()
+        };
+        let compilation = Compilation::new(Source::new("m.tla", text), &|_| None, options);
+        let peer = |label| Inspection {
+            name: "Peer",
+            process: Value::Int(2),
+            label,
+            variables: vec![
+                ("first", Value::Int(leader)),
+                ("leads", Value::Bool(leader == 2)),
+            ],
+            parameters: Vec::new(),
+        };
+
+        let mut observer = Interpreted::new(&compilation).unwrap().observer();
+        observer.start("node", &peer("act"))?;
+        observer.step("node", &peer("Done"))
+    };
+
+    observe("OneLeader", 2).unwrap();
+    observe("NotLast", 2).unwrap();
+    let violation = observe("NotLast", 3).unwrap_err().to_string();
+    assert!(violation.contains("NotLast"), "{violation}");
+}
