@@ -103,6 +103,30 @@ fn a_branch_that_is_enabled_at_every_visit_is_taken() {
 }
 
 #[test]
+fn only_a_liveness_property_leaves_the_fast_path() {
+    let project = project(&looping("{ n := 1 - n; } or { done := TRUE; }"));
+    let definitions = r"
+Steps == n = 0 /\ [][n' \in 0..1]_n
+Bounded == [](n \in 0..1)
+Hidden == n = 0 => Finishes
+Recurs == []Finishes
+====";
+    let model = fs::read_to_string(project.path("m.tla")).unwrap();
+    fs::write(project.path("m.tla"), model.replace("====", definitions)).unwrap();
+
+    for (entries, is_liveness) in [
+        ("SPECIFICATION Spec", false),
+        ("PROPERTY Steps Bounded", false),
+        ("PROPERTY Steps Hidden", true),
+        ("PROPERTY Recurs", true),
+    ] {
+        fs::write(project.path("m.cfg"), entries).unwrap();
+        let output = project.expect("verify m.tla", 0, PASSED);
+        assert_eq!(output.contains("`@fair`"), is_liveness, "{output}");
+    }
+}
+
+#[test]
 fn a_branch_that_a_node_may_starve_is_not_assumed_to_be_taken() {
     for branches in [
         // Its turn can always come while it is disabled.

@@ -12,8 +12,6 @@ use crate::ir::normal::Normal;
 use crate::ir::overrides::Reach;
 use crate::ir::resolved::Model;
 #[cfg(feature = "interpret")]
-use crate::ir::resolved::PropertySet;
-#[cfg(feature = "interpret")]
 use crate::ir::trees::CheckableModel;
 use crate::ir::trees::Trees;
 use crate::middle::annotations::fair;
@@ -86,11 +84,11 @@ impl Compilation {
     #[doc(hidden)]
     #[must_use]
     pub fn needs_fair_branches(&self) -> bool {
-        let may_have_liveness = |checkable: &CheckableModel| {
-            let properties = checkable.model.questions.as_ref();
-            properties.is_some_and(PropertySet::may_have_liveness)
+        let depends_on_fairness = |CheckableModel { model, .. }: &CheckableModel| {
+            let properties = model.questions.as_ref();
+            properties.is_some_and(|properties| !properties.are_safety_properties(model))
         };
-        self.has_fair_branches() && self.checkable_model().is_some_and(may_have_liveness)
+        self.has_fair_branches() && self.checkable_model().is_some_and(depends_on_fairness)
     }
 
     /// Returns `true` if the checker adds steps for the environment, which generated code lacks.

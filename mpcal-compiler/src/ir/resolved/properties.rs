@@ -62,6 +62,33 @@ impl PropertySet {
             .any(|clause| !matches!(clause.formula, Formula::Steps(..)))
     }
 
+    /// Returns `true` if every `PROPERTY` consists of state predicates `P`, invariants `[]P` and formulas `[][A]_v`.
+    #[cfg(feature = "interpret")]
+    pub(crate) fn are_safety_properties(&self, model: &super::Model) -> bool {
+        let properties = self.all.iter().filter(|it| it.role == Role::Property);
+        let clauses = properties.flat_map(|property| &property.clauses);
+        let mut pending: Vec<&Expr> = clauses.flat_map(Clause::exprs).collect();
+
+        let may_be_temporal = |kind: &ExprKind| {
+            kind.is_temporal()
+                || matches!(kind, ExprKind::Opaque(..))
+                || matches!(kind, ExprKind::Builtin(op, _) if op.id == Op::Guarantees)
+        };
+
+        // A temporal operator may hide in a definition, as in `Ready => Finishes`.
+        let mut seen = std::collections::HashSet::new();
+        while let Some(e) = pending.pop() {
+            if e.any(&mut |e| may_be_temporal(&e.kind)) {
+                return false;
+            }
+
+            let callees = super::dependencies::referenced_operators(e).into_iter();
+            let unseen = callees.filter(|id| seen.insert(*id));
+            pending.extend(unseen.map(|id| &model.operators[id.index()].body));
+        }
+        true
+    }
+
     /// Returns mutable references to all expressions of the properties and of the specification.
     pub fn exprs_mut(&mut self) -> Vec<&mut Expr> {
         let of_specification = self.specification.iter_mut().flat_map(|specification| {
