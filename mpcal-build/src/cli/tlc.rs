@@ -98,20 +98,25 @@ impl Tlc {
         if is_model {
             self.translate(&root, config, &tools, format)?;
         }
-        self.translate_dependencies(config, format)?;
+        let copy = self.translate_dependencies(config, &tools)?;
 
         let mut arguments = self.arguments.clone();
         if !arguments.iter().any(|a| a == "-config") {
             arguments
                 .extend(self.configuration_arguments(config.configuration.as_deref(), &tools)?);
         }
+        if let Some(root) = &copy {
+            self.copy_configuration(&mut arguments, root, format)?;
+        }
+
         let tools = if is_model {
             tools.with_built_in_modules(root.sources())?
         } else {
             let source = config.source(&self.file).map_err(unreadable)?;
             tools.with_built_in_modules(config.spec_compilation(source, None, true).sources())?
         };
-        let output = tools.check(directory(&self.file), name, &arguments, !is_model)?;
+        let module = copy.as_deref().unwrap_or(Path::new(name));
+        let output = tools.check(directory(&self.file), module, &arguments, !is_model)?;
         let exit = if output.has_error && is_model {
             explain_trace::explain(
                 Path::new(&root.sources().model().path),
@@ -198,7 +203,15 @@ impl Tlc {
 
     /// Translates each PlusCal algorithm that the root module instantiates and that has no translation, and warns of
     /// the translations that are stale.
-    fn translate_dependencies(&self, config: &Config, format: MessageFormat) -> Result<(), Exit> {
+    ///
+    /// The files of those algorithms stay as they are. If one needs a translation, all modules are copied to a temporary
+    /// directory, and the result is the copy of the root module.
+    fn translate_dependencies(
+        &self,
+        config: &Config,
+        tools: &TlaTools,
+    ) -> Result<Option<PathBuf>, Exit> {
+        let format = tools.format;
         let read = |path: &Path| {
             config
                 .source(path)
@@ -216,38 +229,66 @@ impl Tlc {
             return Err(Exit::Failure);
         }
 
-        // The specification has a translation of each algorithm that needs one, but in a form that is not for TLC.
-        for translated in spec
-            .sources()
-            .files()
-            .skip(1)
-            .filter(|file| has_plain_algorithm(file))
-        {
-            let path = Path::new(&translated.path);
-            // A module that is bundled in the root's file has no file of its own.
+        let mut modules = Vec::new();
+        let mut has_translated = false;
+        for compiled in spec.sources().files() {
+            // A module that is built in, or bundled in the root's file, has no file of its own.
+            let path = Path::new(&compiled.path);
             if path == self.file || !path.is_file() {
                 continue;
             }
 
-            let written = read(path)?;
-            if written.text == translated.text {
-                continue;
+            // The specification has a translation of each algorithm that needs one, but in a form that is not for TLC.
+            let mut text = read(path)?.text;
+            if has_plain_algorithm(compiled) && text != compiled.text {
+                text = translate_alone(path, config, format)?;
+                has_translated = true;
             }
-
-            // The root module's configuration and crashes do not apply to this algorithm.
-            let mut alone = config.clone();
-            alone.configuration = None;
-            alone.scenario = Scenario::default();
-            let compilation =
-                report::compile(&alone, path, format, |c| c.rewritten_tla().is_some())?;
-            let update = FileUpdate {
-                path,
-                old: &written,
-                new: compilation.rewritten_tla().ok_or(Exit::Failure)?,
-                diff_label: "translated",
-            };
-            apply_update(&update, UpdateMode::Replace, format)?;
+            modules.push((path, text));
         }
+        if !has_translated {
+            return Ok(None);
+        }
+
+        let copies = tools.temporary.path().join("translated");
+        let failed = |e: io::Error| report::error(format, Some(&copies), &e.to_string(), None);
+        let copy_of = |path: &Path| copies.join(path.file_name().unwrap_or_default());
+        modules.push((&self.file, read(&self.file)?.text));
+
+        fs::create_dir(&copies).map_err(failed)?;
+        for (path, text) in modules {
+            fs::write(copy_of(path), text).map_err(failed)?;
+        }
+        let root = std::path::absolute(copy_of(&self.file));
+        root.map(Some).map_err(failed)
+    }
+
+    /// Copies the configuration that `arguments` name to the directory of `root`, and makes them name that copy. Given an
+    /// absolute path for its module, TLC 2.15 looks for the configuration nowhere else.
+    fn copy_configuration(
+        &self,
+        arguments: &mut [String],
+        root: &Path,
+        format: MessageFormat,
+    ) -> Result<(), Exit> {
+        const NAME: &str = "model.cfg";
+
+        let mut rest = arguments.iter_mut().skip_while(|it| *it != "-config");
+        let Some(named) = rest.nth(1) else {
+            return Ok(());
+        };
+
+        let name = format!("{}.cfg", named.trim_end_matches(".cfg"));
+        let exact = directory(&self.file).join(&*named);
+        let path = if exact.is_file() {
+            exact
+        } else {
+            directory(&self.file).join(name)
+        };
+
+        fs::copy(&path, root.with_file_name(NAME))
+            .map_err(|e| report::error(format, Some(&path), &e.to_string(), None))?;
+        NAME.clone_into(named);
         Ok(())
     }
 
@@ -287,6 +328,17 @@ impl Tlc {
         arguments.extend((!checks_deadlock).then(|| "-deadlock".to_owned()));
         Ok(arguments)
     }
+}
+
+/// Returns the module at `path` with its translation, to which the root module's configuration and crashes do not apply.
+fn translate_alone(path: &Path, config: &Config, format: MessageFormat) -> Result<String, Exit> {
+    let mut alone = config.clone();
+    alone.configuration = None;
+    alone.scenario = Scenario::default();
+
+    let compilation = report::compile(&alone, path, format, |c| c.rewritten_tla().is_some())?;
+    let text = compilation.rewritten_tla().ok_or(Exit::Failure)?;
+    Ok(text.to_owned())
 }
 
 /// Returns `true` if `module` has a PlusCal algorithm but no TLA+ translation of it.
@@ -444,12 +496,12 @@ impl TlaTools {
         Ok(translated)
     }
 
-    /// Runs TLC on the module `name`, and collects its output. Lines before the first error are also printed as they
+    /// Runs TLC on the file `module`, and collects its output. Lines before the first error are also printed as they
     /// arrive, and with `prints_errors` all lines are.
     fn check(
         &self,
         directory: &Path,
-        name: &str,
+        module: &Path,
         arguments: &[String],
         prints_errors: bool,
     ) -> Result<TlcOutput, Exit> {
@@ -460,7 +512,11 @@ impl TlaTools {
         if self.generates_trace_modules(directory)? {
             tlc.arg("-noGenerateSpecTE");
         }
-        let child = tlc.args(arguments).arg(name).stdout(Stdio::piped()).spawn();
+        let child = tlc
+            .args(arguments)
+            .arg(module)
+            .stdout(Stdio::piped())
+            .spawn();
         let mut child = child.map_err(|e| self.java_error(&e))?;
         let mut text = String::new();
         let mut has_error = false;

@@ -7,12 +7,13 @@ use std::collections::HashSet;
 
 use super::{opaque, open, resource, specialize};
 use crate::base::diagnostic::{nearest, Diagnostic, Diagnostics};
+use crate::base::edition::Edition;
 use crate::base::source::{Source, Sources, Span};
 use crate::front::imports::Libraries;
 use crate::front::{crashes, edition};
 use crate::ir::resolved::Model;
 use crate::syntax::annotations::keywords::{
-    Claim, Keyword, CONTRACT, EDITION, HISTORY, KEYWORDS, SPECIALIZE,
+    Claim, Keyword, CONTRACT, EDITION, HISTORY, KEYWORDS, SPECIALIZE, VIOLATION,
 };
 use crate::syntax::annotations::{mentions, violations, Mention};
 use crate::syntax::ast::Block;
@@ -41,6 +42,12 @@ pub(crate) fn warn(
     let history = model.history.iter().map(|id| model.variable(*id).span);
     claims.extend(history.filter_map(|name| Some(HISTORY.above(sources, name)?.marker)));
 
+    // These words were ordinary prose in released models, whose builds deny this warning as a part of `strict`.
+    let is_first_edition = Edition::of(sources) == Edition::First;
+    let is_reserved = |Attempt { keyword, .. }: &Attempt<'_>| {
+        !(is_first_edition && [HISTORY.marker, VIOLATION.marker].contains(&keyword.marker))
+    };
+
     for file in sources.files() {
         // The annotations of another model are checked when that model is compiled.
         let is_library = imported.iter().any(|library| std::ptr::eq(*library, file));
@@ -54,7 +61,8 @@ pub(crate) fn warn(
         claims.extend(violations(file).map(|(mention, _)| mention));
         claims.extend(super::claims(file, model, block.span));
 
-        for attempt in unclaimed(file, &claims, block.span) {
+        let attempts = unclaimed(file, &claims, block.span);
+        for attempt in attempts.into_iter().filter(is_reserved) {
             let Attempt { mention, keyword } = attempt;
             let mut warning = attempt.warning();
             if open_sets.contains(&(mention.span, false)) {
