@@ -4,6 +4,7 @@
 
 mod contracts;
 mod crashes;
+mod distribute;
 mod history;
 mod libraries;
 mod links;

@@ -43,7 +43,7 @@ pub enum Difference {
     ImpureAction,
     /// An error is in an argument of a recursive operator, which TLC evaluates only if it is used.
     RecursiveArgument,
-    /// A step changes the kind of a variable that a fairness condition compares.
+    /// A step changes the kind of a variable that a fairness condition or an action property compares.
     ChangedKind,
     /// A quantifier has both a deciding instance and a failing one, and TLC visits them in the opposite order.
     QuantifierOrder,
@@ -164,7 +164,7 @@ impl Difference {
                 "guard the expression with `IF`, or move it into the operator",
             ),
             Self::ChangedKind => (
-                "TLC may refuse to check fairness when a variable changes its kind",
+                "TLC may refuse to check a step in which a variable changes its kind",
                 "TLC compares the old value with the new one, and the search found two kinds, such as a number and a record",
                 "use a model value for the special case",
             ),

@@ -457,6 +457,22 @@ impl Machine {
         self.equal_compound(one, other)
     }
 
+    /// Evaluates `one = other` where `one` is a variable's next value. A model's variable may change its kind, so values
+    /// of different kinds are unequal. TLC would fail, as soon as a property tries an action that the step did not take.
+    pub(crate) fn equal_in_step(&mut self, one: ValueId, other: ValueId) -> Eval<bool> {
+        let are_explicit = !one.is_lazy() && !other.is_lazy();
+        let parts =
+            (are_explicit && one != other).then(|| self.store.incomparable_parts(one, other));
+        if parts
+            .flatten()
+            .is_some_and(|(a, b)| !self.are_distinct(a, b))
+        {
+            self.notice(Difference::ChangedKind);
+            return Ok(false);
+        }
+        self.equal(one, other)
+    }
+
     fn equal_compound(&mut self, one: ValueId, other: ValueId) -> Eval<bool> {
         if one.is_lazy() || other.is_lazy() {
             return self.equal_lazy(one, other);

@@ -41,22 +41,11 @@ pub(super) struct Convert {
     #[arg(long)]
     distribute: bool,
     /// Name the distributed model `NAME` instead of `MNodes`.
-    #[arg(long, value_name = "NAME", requires = "distribute", value_parser = module_name)]
+    #[arg(long, value_name = "NAME", requires = "distribute")]
     module: Option<String>,
     /// Overwrite the files of an earlier conversion.
     #[arg(long, requires = "distribute")]
     force: bool,
-}
-
-fn module_name(text: &str) -> Result<String, &'static str> {
-    let is_word = text
-        .chars()
-        .all(|it| it.is_ascii_alphanumeric() || it == '_');
-    if is_word && text.contains(|it: char| it.is_ascii_alphabetic()) {
-        Ok(text.to_owned())
-    } else {
-        Err("a module's name has only letters, digits and `_`, and at least one letter")
-    }
 }
 
 impl Convert {

@@ -89,7 +89,10 @@ impl Request<'_> {
             );
             outputs.push((path, &*module.text));
         }
-        self.write(&outputs, [path, &algorithm_path])?;
+        let configuration_path = configuration
+            .as_ref()
+            .map_or(path, |it| Path::new(&it.path));
+        self.write(&outputs, [path, &algorithm_path, configuration_path])?;
 
         let refinement_path = place(&distribution.refinement.name);
         let has_obstacles = warnings.iter().any(|it| it.code == "shared-state");
@@ -146,7 +149,7 @@ impl Request<'_> {
     }
 
     /// Writes all files, or none if one would replace an input or, without `--force`, any other file.
-    fn write(&self, outputs: &[(PathBuf, &str)], inputs: [&Path; 2]) -> Result<(), Exit> {
+    fn write(&self, outputs: &[(PathBuf, &str)], inputs: [&Path; 3]) -> Result<(), Exit> {
         for (path, _) in outputs {
             let is_input = inputs
                 .iter()
@@ -156,7 +159,7 @@ impl Request<'_> {
                 return Err(report::error(
                     self.format,
                     Some(path),
-                    "the refinement check needs the original",
+                    "this is a file of the original, which stays unchanged",
                     Some(help),
                 ));
             }
@@ -185,6 +188,10 @@ impl Request<'_> {
     ) {
         let note = |text: &str| report::note(self.format, text);
         distribution.summary.iter().for_each(|line| note(line));
+
+        if let Some(GeneratedModule { name, .. }) = &distribution.original {
+            note(&format!("the check compares with the copy {name}.tla, because the original has a stale translation or is not named after its module"));
+        }
 
         let [model_path, refinement_path] = paths.map(Path::display);
         if !distribution.unset_constants.is_empty() {

@@ -47,7 +47,18 @@ impl Run {
     pub(crate) fn add_model(&self, name: &str, text: &str, entries: &str) {
         self.write(&format!("{name}.tla"), text);
         self.write_configuration(name, entries);
+        self.compile(name);
+    }
 
+    /// Runs `mpcal-build`, and returns its exit code and its whole output.
+    pub(crate) fn mpcal(&self, arguments: &str) -> (Option<i32>, String) {
+        mpcal_build(arguments)
+            .run_in(&self.directory)
+            .code_and_text()
+    }
+
+    /// Compiles the model `name`, which is in the directory already, to Rust.
+    pub(crate) fn compile(&self, name: &str) {
         let compiled = mpcal_build::Config::new()
             .deployment(true)
             .compile_file(self.path(&format!("{name}.tla")))

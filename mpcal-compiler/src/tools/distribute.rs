@@ -5,6 +5,7 @@
 //! analysis works on patterns and proves nothing. The [`refinement`] check that comes with the model is its judge.
 
 mod accesses;
+mod addresses;
 mod algorithm;
 mod archetypes;
 mod declarations;
@@ -37,11 +38,13 @@ use crate::base::stack::with_stack;
 use crate::base::symbol::Symbol;
 use crate::front::configuration;
 use crate::syntax::ast::Initial;
-use crate::syntax::region::{find_region, TLA};
 use crate::syntax::stale_translation;
 
 /// The number of macros and operator calls that are inlined before the converter gives up.
 const MAX_INLININGS: usize = 500;
+
+/// The budget of stale reads in the refinement check. It takes two to see a message before one that has caused it.
+const STALE_READS_IN_REFINEMENT: usize = 2;
 
 /// The files that describe the original.
 #[derive(Clone, Copy)]
@@ -142,6 +145,12 @@ impl Conversion<'_> {
             .map(|it| if it.is_ascii_alphanumeric() { it } else { '_' })
             .collect();
         let model_name = name.map_or_else(|| format!("{base}Nodes"), str::to_owned);
+        if !module::is_module_name(&model_name) {
+            return self.refuse(
+                &format!("`{model_name}` cannot be the name of a module"),
+                "choose another with `--module`",
+            );
+        }
         let prefix = name.unwrap_or(&base);
         let original = self.instantiable_copy(stem, &format!("{prefix}Original"))?;
         let modules = Modules {
@@ -153,20 +162,25 @@ impl Conversion<'_> {
         let (model, roles, views) = self.model(block, &wrapper, &model_name)?;
         let refinement = Refinement::new(&modules, &roles, &tests, views);
 
-        let mut configuration = files
+        let configuration = files
             .configuration
             .map_or_else(|| "SPECIFICATION Spec\n".to_owned(), |it| it.text.clone());
-        if !wrapper.overrides.is_empty() {
-            configuration = format!(
+        let with_budget = |budget: usize| {
+            let budget = roles
+                .budget_constant()
+                .map(|name| format!("{name} = {budget}"));
+            let entries: Vec<_> = wrapper.overrides.iter().cloned().chain(budget).collect();
+            if entries.is_empty() {
+                return configuration.clone();
+            }
+            format!(
                 "{}\nCONSTANTS\n  {}\n",
                 configuration.trim_end(),
-                wrapper.overrides.join("\n  ")
-            );
-        }
-        let parsed = configuration::parse(
-            &Source::new("", &*configuration),
-            &mut Diagnostics::default(),
-        );
+                entries.join("\n  ")
+            )
+        };
+        let parsed = Source::new("", with_budget(STALE_READS_IN_REFINEMENT));
+        let parsed = configuration::parse(&parsed, &mut Diagnostics::default());
         let is_defined = |name| self.original.definition(name).is_some();
         let unset = module::constants(&self.original.module)
             .into_iter()
@@ -186,7 +200,7 @@ impl Conversion<'_> {
             model: GeneratedModule {
                 name: model_name.clone(),
                 text: model.source.text,
-                configuration: Some(configuration),
+                configuration: Some(with_budget(1)),
             },
             original,
             warnings: Vec::new(),
@@ -238,17 +252,15 @@ impl Conversion<'_> {
         Some(tests.collect()).filter(|_| !self.out.has_errors())
     }
 
-    /// Returns a copy of the original named `copy`, or `Some(None)` if TLC can instantiate the original itself.
+    /// Returns a copy of the original named `copy`, or `Some(None)` if the check can instantiate the original itself.
     #[allow(
         clippy::option_option,
         reason = "the outer `None` is a reported error, as in the other passes"
     )]
     fn instantiable_copy(&mut self, stem: &str, copy: &str) -> Option<Option<GeneratedModule>> {
         let Algorithm { source, module, .. } = self.original;
-        let is_translated =
-            find_region(source, TLA).is_some_and(|region| source.text[region].contains("VARIABLE"));
         let has_own_name = module.name.as_ref().is_some_and(|name| name.text == stem);
-        if is_translated && has_own_name && stale_translation(source).is_none() {
+        if has_own_name && stale_translation(source).is_none() {
             return Some(None);
         }
 
@@ -291,12 +303,22 @@ impl Conversion<'_> {
         let model = self.parse(archetypes::split(&model, &roles, &mut names))?;
         views.names = names;
 
+        let asserts = model
+            .block
+            .imported_names()
+            .any(|name| name.text == "Broadcast");
         let standard: &[&str] = match (roles.links().next(), roles.message_sets().next()) {
+            (Some(_), _) if asserts => &["Naturals", "Sequences", "TLC"],
             (Some(_), _) => &["Naturals", "Sequences"],
             (None, Some(_)) => &["Naturals"],
             (None, None) => &[],
         };
-        let model = self.parse(module::with_header(&model, wrapper, standard))?;
+        let model = self.parse(module::with_header(
+            &model,
+            wrapper,
+            standard,
+            roles.budget_constant(),
+        ))?;
         let model = self.parse(module::renamed(&model, name))?;
         Some((model, roles, views))
     }

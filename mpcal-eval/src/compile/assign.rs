@@ -83,7 +83,12 @@ impl<'s> Compiler<'s> {
             if m.state.is_assigned(variable) {
                 let assigned = assigned_value(m, variable)?;
                 let value = value.run(m)?;
-                return m.equal(assigned, value).map(ValueId::boolean);
+                let is_same = if m.is_mpcal && goal != Goal::Initial {
+                    m.equal_in_step(assigned, value)
+                } else {
+                    m.equal(assigned, value)
+                };
+                return is_same.map(ValueId::boolean);
             }
             match &update {
                 Some(update) => _ = update.run(m)?,

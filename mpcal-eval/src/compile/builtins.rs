@@ -174,6 +174,14 @@ impl<'s> Compiler<'s> {
                 Ok(ValueId::boolean(m.as_boolean(a)? == m.as_boolean(b)?))
             }),
             Builtin::If => self.conditional(t, operands, &mut Self::value),
+            Builtin::Equal
+                if self.machine.is_mpcal
+                    && matches!(operands[0].kind, TermKind::Builtin(Builtin::Prime, _)) =>
+            {
+                binary(location, self.pair(t, operands), |m, a, b| {
+                    m.equal_in_step(a, b).map(ValueId::boolean)
+                })
+            }
             Builtin::Equal => binary(location, self.pair(t, operands), |m, a, b| {
                 m.equal(a, b).map(ValueId::boolean)
             }),

@@ -96,7 +96,12 @@ impl<'s> Compiler<'s> {
                         m.state.mark_assigned(variable / 64, 1 << (variable % 64));
                     }
                     let next = next.run(m)?;
-                    m.equal(now, next).map(ValueId::boolean)
+                    let is_same = if m.is_mpcal {
+                        m.equal_in_step(next, now)
+                    } else {
+                        m.equal(now, next)
+                    };
+                    is_same.map(ValueId::boolean)
                 }));
             }
         }
@@ -104,19 +109,10 @@ impl<'s> Compiler<'s> {
 
     /// Compiles `UNCHANGED t` as a test on a complete step.
     pub(super) fn unchanged(&mut self, t: Scoped<'s>) -> Code {
-        self.unchanged_parts(t, false)
-    }
-
-    /// Compiles `UNCHANGED t` for the subscript of `<<A>>_t`. The fairness of a node does not compare values.
-    fn stutters(&mut self, t: Scoped<'s>) -> Code {
-        self.unchanged_parts(t, self.machine.is_mpcal)
-    }
-
-    fn unchanged_parts(&mut self, t: Scoped<'s>, is_total: bool) -> Code {
         let mut variables = Vec::new();
         let mut tests = Vec::new();
         self.split_subscript(t, false, &mut variables, &mut tests);
-        let variables = unchanged_variables(t.term.location, variables, is_total);
+        let variables = unchanged_variables(t.term.location, variables, self.machine.is_mpcal);
         if tests.is_empty() {
             return variables;
         }
@@ -172,7 +168,7 @@ impl<'s> Compiler<'s> {
 
     /// Compiles the test that `subscript` changes.
     pub(super) fn changed(&mut self, subscript: Scoped<'s>) -> Code {
-        let unchanged = self.stutters(subscript);
+        let unchanged = self.unchanged(subscript);
         Code::new(move |m| Ok(ValueId::boolean(!unchanged.truth(m)?)))
     }
 
@@ -208,7 +204,7 @@ impl<'s> Compiler<'s> {
         let code = self.value(action);
         self.is_in_fairness = false;
 
-        let unchanged = self.stutters(subscript);
+        let unchanged = self.unchanged(subscript);
         Code::at(action.term.location, move |m| {
             Ok(ValueId::boolean(!unchanged.truth(m)? && code.truth(m)?))
         })

@@ -29,7 +29,7 @@ pub(super) const TLA_MC: &str = "TLA_MC";
 pub(super) const LIBRARY: &str = "TLA_LIBRARY";
 
 /// The file inputs, as (environment variable, default path within the checkouts directory, how to obtain it).
-const PATHS: [(&str, &str, &str); 21] = [
+const PATHS: [(&str, &str, &str); 25] = [
     (
         "ENDIVE_CHECKOUT",
         "endive",
@@ -70,6 +70,26 @@ const PATHS: [(&str, &str, &str); 21] = [
         TLA_MC,
         "tla-mc/bin/tla-mc",
         "run `cargo install tla-mc --root tla-mc` in the directory of the checkouts",
+    ),
+    (
+        "PLUSCALSPECS_CHECKOUT",
+        "pluscalspecs",
+        "clone https://github.com/jl3953/pluscalspecs",
+    ),
+    (
+        "TLA_SEMINAR_CHECKOUT",
+        "TLA-seminar",
+        "clone https://github.com/muratdem/TLA-seminar",
+    ),
+    (
+        "PLUSCAL_EXAMPLES_CHECKOUT",
+        "PlusCal-examples",
+        "clone https://github.com/muratdem/PlusCal-examples",
+    ),
+    (
+        "BULLY_CHECKOUT",
+        "bully_election",
+        "clone https://github.com/polikow/bully_election",
     ),
     (PGO, "pgo", "clone https://github.com/DistCompiler/pgo"),
     (

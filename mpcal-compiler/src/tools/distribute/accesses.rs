@@ -3,8 +3,7 @@
 //! The result is a tree of statements in which macros and procedures are expanded at each call. It refers to the syntax
 //! as written, so that later passes can edit the author's text.
 
-use std::fmt;
-
+use super::addresses::{self, Selector};
 use super::algorithm::{all_statements, code, contains, initializer, single_id, Algorithm};
 use super::node::{Meaning, Node, Place, Resolver, Scope, Segment};
 use super::updates::{effects, updated_variable, Collection, Effect};
@@ -13,7 +12,7 @@ use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{
     Argument, AssignmentTarget, Binding, Expr, ExprKind, Initial, Macro, Name, PathSegment,
-    Procedure, Process, Stmt, StmtKind, WithBinding,
+    Procedure, Process, Quantifier, Stmt, StmtKind, WithBinding,
 };
 use crate::syntax::label::inner;
 
@@ -37,14 +36,13 @@ pub(super) struct Statement<'a> {
     pub(super) syntax: &'a Stmt,
     /// The macro in whose text the statement is written.
     pub(super) within: Option<&'a Macro>,
+    pub(super) scope: Scope<'a>,
     pub(super) reads: Vec<Read<'a>>,
     pub(super) updates: Vec<Update<'a>>,
     /// The local variables that the statement assigns.
     pub(super) assigned: Vec<Symbol>,
     /// The bindings of a `with` that hold a whole updated variable, each with that variable.
     pub(super) aliases: Vec<(&'a WithBinding, Symbol)>,
-    /// The selectors of the tests `m.dest = self` and `m[2] = self`.
-    pub(super) address_fields: Vec<Selector>,
     /// The nested statements, or those of the called macro or procedure.
     pub(super) children: Vec<Statement<'a>>,
 }
@@ -60,6 +58,10 @@ pub(super) struct Read<'a> {
     pub(super) call: Option<Node<'a>>,
     /// `true` if the statement may run without evaluating the read.
     pub(super) is_conditional: bool,
+    /// The selectors `f` such that the read ignores each element `m` unless `m.f = self`.
+    pub(super) addresses: Vec<Selector>,
+    /// The name under which a `with` chooses one of the elements.
+    chosen: Option<Symbol>,
 }
 
 #[derive(Clone)]
@@ -74,50 +76,6 @@ pub(super) enum ReadKind<'a> {
     Element(&'a WithBinding),
     /// A conjunct `Len(place) < capacity` of `await`.
     Room(Node<'a>),
-}
-
-/// A field of a record, or a position in a tuple. It is displayed as `.dest` or `[2]`.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Selector {
-    Field(Symbol),
-    Position(usize),
-}
-
-impl Selector {
-    fn of(selection: &Expr) -> Option<Self> {
-        match &selection.kind {
-            ExprKind::Field(_, name) => Some(Self::Field(name.text)),
-            ExprKind::Index(_, indices) => match indices[..] {
-                [Expr {
-                    kind: ExprKind::Number(at),
-                    ..
-                }] => usize::try_from(at).ok().map(Self::Position),
-                _ => None,
-            },
-            _ => None,
-        }
-    }
-
-    /// Returns the selected part of a record or tuple that is written out.
-    pub(super) fn part<'a>(self, message: &Node<'a>) -> Option<Node<'a>> {
-        let part = match (self, &message.expr.kind) {
-            (Self::Field(field), ExprKind::Record(fields)) => {
-                &fields.iter().find(|(name, _)| name.text == field)?.1
-            }
-            (Self::Position(at), ExprKind::Tuple(items)) => items.get(at.checked_sub(1)?)?,
-            _ => return None,
-        };
-        Some(message.child(part))
-    }
-}
-
-impl fmt::Display for Selector {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Field(name) => write!(f, ".{name}"),
-            Self::Position(at) => write!(f, "[{at}]"),
-        }
-    }
 }
 
 /// One assignment to a global variable.
@@ -163,7 +121,6 @@ pub(super) fn bodies(algorithm: &Algorithm) -> Option<Vec<Body<'_>>> {
             is_conditional: false,
             foreign_reads: Vec::new(),
             reads: Vec::new(),
-            address_fields: Vec::new(),
         };
 
         let (variables, statements) = code(process);
@@ -289,6 +246,21 @@ fn is_passed_on(algorithm: &Algorithm, procedure: &Procedure, position: usize) -
     })
 }
 
+/// The elements of a collection that an expression uses.
+struct Selection {
+    addresses: Vec<Selector>,
+    chosen: Option<Symbol>,
+}
+
+impl Selection {
+    fn by(addresses: Vec<Selector>) -> Self {
+        Self {
+            addresses,
+            chosen: None,
+        }
+    }
+}
+
 struct Walk<'a> {
     resolver: Resolver<'a>,
     visit_count: usize,
@@ -298,7 +270,6 @@ struct Walk<'a> {
     is_conditional: bool,
     foreign_reads: Vec<(Symbol, Span)>,
     reads: Vec<Read<'a>>,
-    address_fields: Vec<Selector>,
 }
 
 impl<'a> Walk<'a> {
@@ -328,23 +299,29 @@ impl<'a> Walk<'a> {
             id: self.visit_count,
             syntax,
             within,
+            scope: scope.clone(),
             reads: Vec::new(),
             updates: Vec::new(),
             assigned: Vec::new(),
             aliases: Vec::new(),
-            address_fields: Vec::new(),
             children: Vec::new(),
         };
 
         let inside = self.own_expressions(&mut statement, scope);
         statement.reads = std::mem::take(&mut self.reads);
-        statement.address_fields = std::mem::take(&mut self.address_fields);
 
         statement.children = match &syntax.kind {
             StmtKind::Macro(name, arguments) => self.macro_call(name.text, arguments, scope),
             StmtKind::Call(name, arguments) => self.procedure_call(name.text, arguments, scope),
             _ => self.list(inner(syntax), &inside, within),
         };
+
+        for read in &mut statement.reads {
+            if let (Some(chosen), [body]) = (read.chosen, &statement.children[..]) {
+                read.addresses
+                    .extend(addresses::required(self.resolver, body, chosen));
+            }
+        }
         statement
     }
 
@@ -434,7 +411,9 @@ impl<'a> Walk<'a> {
             let is_fixed =
                 !algorithm.assigned.contains(&name) && is_passed_on(algorithm, called, position);
             let meaning = match argument {
-                Argument::Value(value) if is_fixed => Meaning::Value(caller.node(value)),
+                Argument::Value(value) if is_fixed => {
+                    Meaning::ProcedureArgument(caller.node(value))
+                }
                 Argument::Value(_) | Argument::Ref(..) => Meaning::Opaque,
             };
             scope = scope.with(name, meaning);
@@ -542,8 +521,14 @@ impl<'a> Walk<'a> {
             }
             Initial::Element(set) => {
                 let set = scope.node(set);
-                if !self.read(&set, ReadKind::Element(binding), &set) && !self.choice(name, &set) {
-                    self.expr(&set);
+                let selection = Selection {
+                    addresses: Vec::new(),
+                    chosen: Some(name),
+                };
+                if self.read(&set, ReadKind::Element(binding), &set) {
+                    self.select_last_read(selection);
+                } else if !self.choice(name, &set) {
+                    self.elements(&set, selection);
                 }
                 scope.with(name, Meaning::Chosen(name, set))
             }
@@ -625,6 +610,8 @@ impl<'a> Walk<'a> {
             operand: operand.expr.span,
             call: self.call.clone().filter(is_inside),
             is_conditional: self.is_conditional,
+            addresses: Vec::new(),
+            chosen: None,
         });
         true
     }
@@ -641,21 +628,20 @@ impl<'a> Walk<'a> {
                 return;
             }
         }
-        self.note_address(&node);
         self.note_foreign_read(&node);
-        if self.operator(&node) {
+        if self.search(&node) || self.operator(&node, Self::expr) {
             return;
         }
 
-        let is_strict = matches!(
-            node.expr.kind,
+        let is_strict = match node.expr.kind {
+            ExprKind::Infix(..) => node.as_infix(Op::Implies).is_none(),
             ExprKind::Apply(..)
-                | ExprKind::Index(..)
-                | ExprKind::Field(..)
-                | ExprKind::Tuple(_)
-                | ExprKind::Set(_)
-                | ExprKind::Record(_)
-        );
+            | ExprKind::Index(..)
+            | ExprKind::Field(..)
+            | ExprKind::Prefix(..) => true,
+            ExprKind::Tuple(_) | ExprKind::Set(_) | ExprKind::Record(_) => true,
+            _ => false,
+        };
         let outer = self.is_conditional;
         self.is_conditional |= !is_strict;
         children(&node).iter().for_each(|child| self.expr(child));
@@ -676,20 +662,99 @@ impl<'a> Walk<'a> {
         }
     }
 
-    fn note_address(&mut self, test: &Node<'a>) {
-        let Some((left, right)) = test.as_infix(Op::Equal) else {
-            return;
+    /// Visits `node` if it searches a collection for certain elements, and returns `true` in that case.
+    fn search(&mut self, node: &Node<'a>) -> bool {
+        let resolver = self.resolver;
+        if let Some((element, set)) = node.as_infix(Op::In).or_else(|| node.as_infix(Op::NotIn)) {
+            self.expr(&element);
+            self.elements(
+                &set,
+                Selection::by(addresses::of_message(resolver, &element)),
+            );
+            return true;
+        }
+
+        let (bindings, test) = match &node.expr.kind {
+            ExprKind::Filter(..) => {
+                self.elements(node, Selection::by(Vec::new()));
+                return true;
+            }
+            ExprKind::Choose(binding, test) => (std::slice::from_ref(binding), test),
+            ExprKind::Quantified(_, bindings, test) => (&bindings[..], test),
+            _ => return false,
         };
-        for (field, id) in [(&left, &right), (&right, &left)] {
-            let selector = Selector::of(field.argument().expr);
-            self.address_fields
-                .extend(selector.filter(|_| self.resolver.key(id) == "self"));
+        let test = node.scope.with_bindings(bindings).node(test);
+        let restriction = match node.expr.kind {
+            ExprKind::Quantified(Quantifier::ForAll, ..) => {
+                test.as_infix(Op::Implies).map(|(premise, _)| premise)
+            }
+            _ => Some(test.clone()),
+        };
+
+        let outer = std::mem::replace(&mut self.is_conditional, true);
+        for binding in bindings {
+            let addresses = match (&restriction, &binding.names[..]) {
+                (Some(restriction), [name]) => addresses::implied(resolver, restriction, name.text),
+                _ => Vec::new(),
+            };
+            if let Some(set) = &binding.set {
+                self.elements(&node.child(set), Selection::by(addresses));
+            }
+        }
+        self.expr(&test);
+        self.is_conditional = outer;
+        true
+    }
+
+    /// Visits a collection of which only the elements that `selection` describes matter.
+    fn elements(&mut self, set: &Node<'a>, mut selection: Selection) {
+        self.visit_count += 1;
+        let set = set.argument();
+        if self.visit_count > MAX_VISITS {
+            return;
+        }
+        if self.read(&set, ReadKind::Value, &set) {
+            return self.select_last_read(selection);
+        }
+
+        match (&set.expr.kind, set.as_call("BagToSet")) {
+            (ExprKind::Filter(binding, test), _) => {
+                let test = set
+                    .scope
+                    .with_bindings(std::slice::from_ref(binding))
+                    .node(test);
+                if let [name] = &binding.names[..] {
+                    selection
+                        .addresses
+                        .extend(addresses::implied(self.resolver, &test, name.text));
+                }
+                if let Some(all) = &binding.set {
+                    self.elements(&set.child(all), selection);
+                }
+                let outer = std::mem::replace(&mut self.is_conditional, true);
+                self.expr(&test);
+                self.is_conditional = outer;
+            }
+            (ExprKind::Prefix("DOMAIN", bag), _) => self.elements(&set.child(bag), selection),
+            (_, Some([bag])) => self.elements(&bag, selection),
+            _ => {
+                if !self.operator(&set, |walk, body| walk.elements(body, selection)) {
+                    self.expr(&set);
+                }
+            }
+        }
+    }
+
+    fn select_last_read(&mut self, selection: Selection) {
+        if let Some(read) = self.reads.last_mut() {
+            read.addresses = selection.addresses;
+            read.chosen = selection.chosen;
         }
     }
 
     /// Visits the body of the operator that `node` applies, if that body can read a global variable. Returns `true` if
     /// the arguments need no further visit.
-    fn operator(&mut self, node: &Node<'a>) -> bool {
+    fn operator(&mut self, node: &Node<'a>, visit: impl FnOnce(&mut Self, &Node<'a>)) -> bool {
         let Some((operator, body)) = self.resolver.application(node) else {
             return false;
         };
@@ -710,7 +775,7 @@ impl<'a> Walk<'a> {
             self.call = Some(node.clone());
         }
         self.active.push(name);
-        self.expr(&body);
+        visit(self, &body);
         self.active.pop();
         self.call = outer;
         true

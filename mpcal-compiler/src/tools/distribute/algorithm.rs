@@ -10,7 +10,7 @@ use crate::syntax::ast::{
     Block, Definition, Expr, ExprKind, Initial, Macro, Module, Procedure, Process, ProcessKind,
     Stmt, StmtKind, Unit, Variable,
 };
-use crate::syntax::label::{bodies, inner};
+use crate::syntax::label::{bodies, inner, labels};
 use crate::syntax::lex::{Token, TokenKind};
 use crate::syntax::{self, expand};
 
@@ -85,6 +85,21 @@ impl Algorithm {
 
     pub(super) fn procedure(&self, name: Symbol) -> Option<&Procedure> {
         self.block.procedures.iter().find(|p| p.name.text == name)
+    }
+
+    /// Returns the names that the translation declares: variables, labels and processes.
+    pub(super) fn declared_in_block(&self) -> Vec<Symbol> {
+        let block = &self.block;
+        let locals = block.processes.iter().flat_map(|process| code(process).0);
+        let variables = block.variables.iter().chain(locals).map(|it| it.name.text);
+        let labels = bodies(block)
+            .into_iter()
+            .flat_map(labels)
+            .map(|it| it.name.text);
+        variables
+            .chain(labels)
+            .chain(block.processes.iter().map(|it| it.name.text))
+            .collect()
     }
 
     /// Returns `true` if `span` lies in the definition of an operator.

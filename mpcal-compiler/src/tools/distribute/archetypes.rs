@@ -6,7 +6,7 @@
 use std::collections::HashSet;
 
 use super::algorithm::{all_statements, capitalized, code, Algorithm, FreshNames};
-use super::declarations::with_comments;
+use super::declarations::{line_break_before_code, with_comments};
 use super::edits::{Edits, Text};
 use super::roles::{Address, Role, Roles};
 use crate::base::source::Span;
@@ -216,7 +216,14 @@ fn instantiate(
     let next = algorithm.tokens_from(process.whole.end).first();
     let semicolon = next.filter(|token| token.kind == TokenKind::Symbol(";"));
     let whole = semicolon.map_or(process.whole, |token| process.whole.to(token.span));
-    let text = Text::at_column(column, format!("\n\n{instance};").into());
+    let text = Text::at_column(
+        column,
+        format!(
+            "\n\n{instance};{}",
+            line_break_before_code(algorithm, whole)
+        )
+        .into(),
+    );
     edits.insert(with_comments(algorithm, whole).end, text);
 }
 

@@ -126,8 +126,8 @@ fn variables(algorithm: &Algorithm, roles: &Roles, names: &FreshNames, edits: &m
     }
     if roles.message_sets().next().is_some() {
         added.push(format!(
-            "{} = 1; \\* the number of reads that may miss a message",
-            roles.stale_reads
+            "{} = {}; \\* the number of reads that may miss a message",
+            roles.stale_reads, roles.max_stale_reads
         ));
     }
 
@@ -156,7 +156,7 @@ fn variables(algorithm: &Algorithm, roles: &Roles, names: &FreshNames, edits: &m
 }
 
 /// Returns a line break if code follows `span` on its line. A line comment that is inserted there would swallow it.
-fn line_break_before_code(algorithm: &Algorithm, span: Span) -> &'static str {
+pub(super) fn line_break_before_code(algorithm: &Algorithm, span: Span) -> &'static str {
     let next = algorithm.tokens_from(span.end).first();
     if next.is_none_or(|token| algorithm.starts_line(token.span)) {
         ""

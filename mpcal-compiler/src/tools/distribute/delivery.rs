@@ -4,7 +4,7 @@
 //! therefore gets an alternative that receives one message and returns to the same label.
 
 use super::accesses::{Body, Read, Statement};
-use super::algorithm::{Algorithm, FreshNames};
+use super::algorithm::{contains, Algorithm, FreshNames};
 use super::edits::{text, Edits, Text};
 use super::node::{Dependence, Segment};
 use super::receives::{self, Receive};
@@ -113,7 +113,10 @@ impl<'a> Delivery<'_, 'a> {
         if rest.is_empty() && !receives.is_empty() {
             let alternatives = self.alternatives(&receives, Some(label));
             let margin = self.algorithm().column(first.syntax.span);
-            let either = format!("{}either {{\n  skip;\n}}{alternatives}", self.annotation());
+            let either = format!(
+                "{}either {{\n  skip;\n}}{alternatives}",
+                self.annotation(first.syntax.span)
+            );
             self.edits.insert(
                 first.syntax.span.end,
                 Text::at_column(margin, text![";\n", either]),
@@ -165,23 +168,25 @@ impl<'a> Delivery<'_, 'a> {
 
         // The annotation needs a line of its own.
         let starts_line = self.algorithm().starts_line(span);
-        let line_break = if starts_line || self.annotation().is_empty() {
+        let line_break = if starts_line || self.annotation(span).is_empty() {
             ""
         } else {
             "\n"
         };
         self.edits
-            .replace(span, text![line_break, self.annotation(), either]);
+            .replace(span, text![line_break, self.annotation(span), either]);
     }
 
-    /// Returns the comment that keeps a fair process from ignoring its messages forever.
-    fn annotation(&self) -> &'static str {
+    /// Returns the comment that keeps a fair process from ignoring its messages forever. It has no effect at a `span`
+    /// in a procedure.
+    fn annotation(&self, span: Span) -> &'static str {
         let is_fair = self
             .body
             .resolver
             .process
             .is_some_and(|it| it.fairness != Fairness::Unfair);
-        if is_fair {
+        let mut procedures = self.algorithm().block.procedures.iter();
+        if is_fair && !procedures.any(|it| contains(it.whole, span)) {
             "\\* @fair\n"
         } else {
             ""

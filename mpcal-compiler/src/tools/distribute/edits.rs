@@ -49,6 +49,17 @@ impl Text {
         Self(vec![Piece::Indented(None, text)])
     }
 
+    /// Returns `true` if the text has a copy of `span`.
+    fn copies(&self, span: Span) -> bool {
+        self.0.iter().any(|piece| match piece {
+            Piece::New(_) => false,
+            Piece::Copy(copied, parts) => {
+                contains(*copied, span) || parts.iter().any(|(_, it)| it.copies(span))
+            }
+            Piece::Indented(_, text) => text.copies(span),
+        })
+    }
+
     pub(super) fn then(mut self, next: impl Into<Self>) -> Self {
         self.0.extend(next.into().0);
         self
@@ -150,6 +161,17 @@ impl<'a> Edits<'a> {
         self.statements.insert(statement, (vec![new], is_compound));
     }
 
+    /// Returns the comments inside `statement` that `new` does not copy, each on a line of its own.
+    fn displaced_comments(&self, statement: Span, new: &Text) -> Text {
+        let comments = self.algorithm.comments.iter().copied();
+        let displaced =
+            comments.filter(|comment| contains(statement, *comment) && !new.copies(*comment));
+        displaced.fold(Text::default(), |text, comment| {
+            let lines: Vec<_> = self.algorithm.slice(comment).trim_end().lines().collect();
+            text.then(lines.join("\n") + "\n")
+        })
+    }
+
     /// Returns the edited text of the file.
     pub(super) fn apply(mut self) -> String {
         let block = &self.algorithm.block;
@@ -199,6 +221,11 @@ impl<'a> Edits<'a> {
         let semicolon = following.filter(|token| token.kind == TokenKind::Symbol(";"));
         let span = semicolon.map_or(statement.span, |token| statement.span.to(token.span));
 
+        let comments = self.displaced_comments(statement.span, &Text::default());
+        if comments != Text::default() {
+            return self.replace(span, comments);
+        }
+
         // The next statement moves up to a label on this line.
         let gap = next.map(|next| Span {
             start: span.end,
@@ -238,7 +265,8 @@ impl<'a> Edits<'a> {
             let next = self.algorithm.tokens_from(statement.span.end).first();
             let is_separated = next.is_some_and(|t| matches!(t.kind, TokenKind::Symbol(";" | "}")));
             let separator = if is_in_list && !is_separated { ";" } else { "" };
-            self.replace(statement.span, new.then(separator));
+            let comments = self.displaced_comments(statement.span, &new);
+            self.replace(statement.span, text![comments, new, separator]);
         }
 
         match &statement.kind {

@@ -3,22 +3,25 @@
 //! The converter keeps the author's macros and operators where it can. It inlines one only if its calls need different
 //! edits, or if an edit would have to be made inside an operator.
 
-use super::algorithm::{all_statements, contains, Algorithm};
+use super::algorithm::{all_statements, as_definition, contains, Algorithm, FreshNames};
 use super::declarations::with_comments;
 use super::edits::{text, Edits, Text};
 use super::node::{Meaning, Node, Place, Resolver, Segment};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::syntax::ast::{ExprKind, Macro, StmtKind};
+use crate::syntax::ast::{Definition, Expr, ExprKind, Macro, StmtKind};
+use crate::syntax::expand::walk;
 use crate::syntax::label::bodies;
 use crate::syntax::lex::TokenKind;
 
-/// A definition that has to be inlined before the statements can be rewritten.
+/// A change to a definition that has to be made before the statements can be rewritten.
 pub(super) enum Inline<'a> {
-    /// All calls of a macro.
+    /// The inlining of all calls of a macro.
     Macro(&'a Macro),
-    /// One call of an operator.
+    /// The inlining of one call of an operator.
     Call(Node<'a>),
+    /// The renaming of a name that an operator binds, which would capture another once the operator is inlined.
+    Rename(&'a Definition, Symbol),
 }
 
 impl<'a> Inline<'a> {
@@ -26,11 +29,50 @@ impl<'a> Inline<'a> {
     pub(super) fn apply(&self, algorithm: &'a Algorithm) -> Result<String, Span> {
         let mut edits = Edits::new(algorithm);
         match self {
+            Self::Rename(operator, bound) => {
+                let new = FreshNames::new(algorithm).bound(&[bound]);
+                for (_, span) in algorithm
+                    .references(operator.body.span)
+                    .iter()
+                    .filter(|(name, _)| name == bound)
+                {
+                    edits.replace(*span, &*new);
+                }
+            }
             Self::Macro(inlined) => inline_macro(algorithm, inlined, &mut edits),
             Self::Call(call) => inline_call(algorithm, call, &mut edits).ok_or(call.expr.span)?,
         }
         Ok(edits.apply())
     }
+}
+
+/// Returns the names that quantifiers, constructors and `LET` bind anywhere in `expr`.
+pub(super) fn bound_names(expr: &Expr) -> Vec<Symbol> {
+    let mut names = Vec::new();
+    walk(&mut expr.clone(), &mut |kind| {
+        let bindings = match &*kind {
+            ExprKind::Filter(binding, _) | ExprKind::Choose(binding, _) => {
+                std::slice::from_ref(binding)
+            }
+            ExprKind::Map(_, bindings)
+            | ExprKind::Function(bindings, _)
+            | ExprKind::Quantified(_, bindings, _) => bindings,
+            ExprKind::Let(units, _) => {
+                return names.extend(
+                    units
+                        .iter()
+                        .filter_map(as_definition)
+                        .map(|it| it.name.text),
+                )
+            }
+            ExprKind::Lambda(parameters, _) => {
+                return names.extend(parameters.iter().map(|it| it.text))
+            }
+            _ => return,
+        };
+        names.extend(bindings.iter().flat_map(|it| &it.names).map(|it| it.text));
+    });
+    names
 }
 
 fn inline_macro(algorithm: &Algorithm, inlined: &Macro, edits: &mut Edits<'_>) {
@@ -150,20 +192,23 @@ fn parenthesized(inner: Text, needs_parentheses: bool) -> Text {
     }
 }
 
-/// Returns the text of `node` on one line, with the arguments of macros and operators in place of their parameters.
+/// Returns the text of `node` on one line, with their values in place of the parameters of macros and operators, and of
+/// the names of `with (x = e)`.
 pub(super) fn spelled(algorithm: &Algorithm, node: &Node<'_>) -> String {
     let node = node.argument();
     let references = algorithm.references(node.expr.span);
     let argument = |token: Span| {
         let (name, _) = references.iter().find(|(_, span)| *span == token)?;
-        let (Meaning::MacroArgument(argument) | Meaning::Substituted(argument)) =
-            node.scope.lookup(name)?
+        let (Meaning::MacroArgument(argument)
+        | Meaning::Substituted(argument)
+        | Meaning::Value(argument)) = node.scope.lookup(name)?
         else {
             return None;
         };
         let text = spelled(algorithm, argument);
-        let is_closed =
-            algorithm.is_atomic(argument.argument().expr) || is_delimited(algorithm, token);
+        let is_closed = algorithm.is_atomic(argument.argument().expr)
+            || token == node.expr.span
+            || is_delimited(algorithm, token);
         Some(if is_closed { text } else { format!("({text})") })
     };
     algorithm.one_line_with(node.expr.span, argument)

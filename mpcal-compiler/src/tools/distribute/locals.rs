@@ -9,7 +9,7 @@ use super::algorithm::{code, contains, initializer, Algorithm};
 use super::declarations::{with_comments, with_separator, without_separator};
 use super::edits::{text, Edits, Text};
 use super::node::{Resolver, Scope};
-use super::ownership::accesses;
+use super::ownership::{accesses, Access};
 use super::roles::{Link, Role, Roles};
 use crate::base::source::Span;
 use crate::syntax::ast::{Expr, ExprKind, Initial, Process, Variable};
@@ -30,11 +30,14 @@ pub(super) fn localize<'a>(algorithm: &'a Algorithm, bodies: &[Body<'a>], roles:
         role => matches!(role, Some(Role::Private { .. })),
     };
     let candidates = algorithm.block.variables.iter().filter(is_own_state);
+    let mut edits = Edits::new(algorithm);
+    for variable in candidates.clone() {
+        index_by_self(bodies, variable, &mut edits);
+    }
     let moves: Vec<_> = candidates
         .filter_map(|it| planned_move(algorithm, bodies, it))
         .collect();
 
-    let mut edits = Edits::new(algorithm);
     remove_globals(algorithm, &moves, &mut edits);
     for (position, process) in algorithm.block.processes.iter().enumerate() {
         let own = moves.iter().filter(|it| it.process == position);
@@ -54,6 +57,23 @@ pub(super) fn localize<'a>(algorithm: &'a Algorithm, bodies: &[Body<'a>], roles:
         }
     }
     edits.apply()
+}
+
+/// Replaces a procedure's parameter with `self` where it is the index of `variable`, and every call passes `self`.
+fn index_by_self(bodies: &[Body<'_>], variable: &Variable, edits: &mut Edits<'_>) {
+    let accesses = accesses(bodies, variable.name.text);
+    let others = accesses
+        .iter()
+        .filter(|access| access.own_parameter().is_none());
+    let others: Vec<_> = others
+        .flat_map(Access::first_indices)
+        .map(|it| it.argument().expr.span)
+        .collect();
+    for span in accesses.iter().filter_map(Access::own_parameter) {
+        if !others.contains(&span) {
+            edits.replace(span, "self");
+        }
+    }
 }
 
 fn planned_move<'a>(

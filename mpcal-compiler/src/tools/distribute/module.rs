@@ -9,7 +9,7 @@ use crate::base::source::{Source, Span};
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{Expr, ExprKind, Module, Unit};
 use crate::syntax::lex::{skip_trivia, Token, TokenKind};
-use crate::syntax::region::{replace_region, TLA};
+use crate::syntax::region::{find_region, replace_region, TLA};
 use crate::syntax::{parse_module, tokens_of};
 use crate::tools::convert::{converted, with_markers};
 
@@ -128,6 +128,13 @@ pub(super) fn constants(module: &Module) -> Vec<Symbol> {
     lists.flatten().collect()
 }
 
+/// Returns `true` if `name` is an identifier, and no keyword.
+pub(super) fn is_module_name(name: &str) -> bool {
+    let source = Source::new("", format!("---- MODULE {name} ----\n===="));
+    let module = parse_module(&source, &mut Diagnostics::default());
+    module.name.is_some_and(|found| found.text == name)
+}
+
 /// Returns the position of the line that ends the module. Inner modules end before it.
 fn module_end(tokens: &[Token]) -> Option<u32> {
     let end = tokens
@@ -161,6 +168,18 @@ pub(super) fn with_block(source: &Source, out: &mut Diagnostics) -> Option<Strin
 
 /// Returns the file with an empty translation between the markers.
 pub(super) fn untranslated(algorithm: &Algorithm, out: &mut Diagnostics) -> Option<String> {
+    // `pcal.trans` ignores a repeated end marker.
+    let source = &algorithm.source;
+    if let Some(region) = find_region(source, TLA) {
+        let (translated, rest) = source.text.split_at(region.end + TLA.end.len());
+        let is_marker = |line: &&str| line.trim_start().starts_with(TLA.end);
+        let rest: String = rest
+            .split_inclusive('\n')
+            .filter(|line| !is_marker(line))
+            .collect();
+        let source = Source::new(&*source.path, translated.to_owned() + &rest);
+        return replace_region(&source, TLA, algorithm.block.span, "", out);
+    }
     replace_region(&algorithm.source, TLA, algorithm.block.span, "", out)
 }
 
@@ -216,8 +235,13 @@ pub(super) fn completed(algorithm: &Algorithm, wrapper: &Wrapper) -> String {
     edits.apply()
 }
 
-/// Returns the file in edition 2, extending the modules of `wrapper` and `standard`.
-pub(super) fn with_header(algorithm: &Algorithm, wrapper: &Wrapper, standard: &[&str]) -> String {
+/// Returns the file in edition 2, extending the modules of `wrapper` and `standard`, and declaring `constant`.
+pub(super) fn with_header(
+    algorithm: &Algorithm,
+    wrapper: &Wrapper,
+    standard: &[&str],
+    constant: Option<&str>,
+) -> String {
     let Algorithm { source, module, .. } = algorithm;
     let is_extended = |name: &str| {
         module
@@ -236,6 +260,9 @@ pub(super) fn with_header(algorithm: &Algorithm, wrapper: &Wrapper, standard: &[
         }
     }
 
+    let declaration = constant
+        .map(|name| format!("\nCONSTANT {name}"))
+        .unwrap_or_default();
     let mut edits = Edits::new(algorithm);
     let header_end = module
         .name
@@ -247,7 +274,7 @@ pub(super) fn with_header(algorithm: &Algorithm, wrapper: &Wrapper, standard: &[
             lines += "\n\\* @edition: 2;";
         }
         if module.extends.is_empty() && !missing.is_empty() {
-            lines += &format!("\nEXTENDS {}", missing.join(", "));
+            lines += &format!("\nEXTENDS {}{declaration}", missing.join(", "));
         }
 
         let rest_of_line = source.text[source.range(dashes.span).end..]
@@ -264,8 +291,27 @@ pub(super) fn with_header(algorithm: &Algorithm, wrapper: &Wrapper, standard: &[
             Text::at_column(0, (lines + line_break).into()),
         );
     }
-    if let (Some(last), false) = (module.extends.last(), missing.is_empty()) {
-        edits.insert(last.span.end, format!(", {}", missing.join(", ")));
+    if let Some(last) = module.extends.last() {
+        edits.insert(
+            last.span.end,
+            missing
+                .iter()
+                .flat_map(|name| [", ", name])
+                .collect::<String>(),
+        );
+
+        // A comment beside `EXTENDS` stays there.
+        let end = source.range(last.span).end;
+        let rest = source.text[end..].lines().next().unwrap_or_default();
+        let end = if rest.trim_start().starts_with("\\*") {
+            end + rest.len()
+        } else {
+            end
+        };
+        edits.insert(
+            source.span(end..end).end,
+            Text::at_column(0, declaration.into()),
+        );
     }
     edits.apply()
 }

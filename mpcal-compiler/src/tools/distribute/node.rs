@@ -28,8 +28,10 @@ pub(super) enum Meaning<'a> {
     MacroArgument(Node<'a>),
     /// An argument of an operator, or another name that the rewritten text replaces with its value.
     Substituted(Node<'a>),
-    /// The value of `with (x = e)`, or the argument for a parameter that its procedure never assigns.
+    /// The value of `with (x = e)`.
     Value(Node<'a>),
+    /// The argument for a parameter that its procedure never assigns.
+    ProcedureArgument(Node<'a>),
     /// An operator of a `LET`.
     Operator(&'a Definition, Scope<'a>),
     /// The element that `with` chooses from a set, under the given name. The variable of a filter in that set has this
@@ -108,6 +110,25 @@ impl<'a> Scope<'a> {
             scope = &frame.2;
         }
         None
+    }
+
+    /// Returns the names that are bound here, and those that the arguments of macros mention.
+    pub(super) fn names(&self, algorithm: &Algorithm) -> Vec<Symbol> {
+        let mut names = Vec::new();
+        let mut scope = self;
+        while let Some(frame) = &scope.0 {
+            names.push(frame.0);
+            if let Meaning::MacroArgument(argument) = &frame.1 {
+                names.extend(
+                    algorithm
+                        .references(argument.expr.span)
+                        .into_iter()
+                        .map(|(name, _)| name),
+                );
+            }
+            scope = &frame.2;
+        }
+        names
     }
 
     pub(super) fn node(&self, expr: &'a Expr) -> Node<'a> {
@@ -421,7 +442,7 @@ impl<'a> Resolver<'a> {
             return node;
         };
         match node.scope.lookup(name) {
-            Some(Meaning::Value(value)) => self.value(value),
+            Some(Meaning::Value(value) | Meaning::ProcedureArgument(value)) => self.value(value),
             _ => node,
         }
     }
@@ -455,7 +476,8 @@ impl<'a> Resolver<'a> {
                     Some(
                         Meaning::MacroArgument(value)
                         | Meaning::Substituted(value)
-                        | Meaning::Value(value),
+                        | Meaning::Value(value)
+                        | Meaning::ProcedureArgument(value),
                     ),
                 ) => match self.spelling(value) {
                     spelling if self.algorithm.is_atomic(value.expr) => spelling,
@@ -471,7 +493,10 @@ impl<'a> Resolver<'a> {
         let references = self.algorithm.references(node.expr.span).into_iter();
         let dependences = references.map(|(name, _)| match node.scope.lookup(&name) {
             Some(
-                Meaning::MacroArgument(value) | Meaning::Substituted(value) | Meaning::Value(value),
+                Meaning::MacroArgument(value)
+                | Meaning::Substituted(value)
+                | Meaning::Value(value)
+                | Meaning::ProcedureArgument(value),
             ) => self.dependence(value),
             Some(Meaning::Operator(operator, scope)) => {
                 self.dependence(&scope.node(&operator.body))

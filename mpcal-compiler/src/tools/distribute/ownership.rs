@@ -3,8 +3,9 @@
 //! The analysis compares indices as text, because the constants have no values here. It may take a constant index for
 //! a process's own when it is not. A node then refuses the placement, so the mistake is never silent.
 
-use super::accesses::{Body, Read, Statement, Update};
-use super::node::{Coordinate, Dependence, Place, Resolver, Scope};
+use super::accesses::{Body, Read, ReadKind, Statement, Update};
+use super::algorithm::single_id;
+use super::node::{Coordinate, Dependence, Meaning, Node, Place, Resolver, Scope, Segment};
 use super::updates::Effect;
 use crate::base::operators::Op;
 use crate::base::source::Span;
@@ -64,6 +65,43 @@ impl<'b, 'a> Access<'b, 'a> {
                 .resolver
                 .coordinates(self.place().path.get(..depth)?),
         )
+    }
+
+    /// Returns `true` if the first index depends on a parameter of a procedure. A node cannot place such an entry.
+    pub(super) fn has_parameter_index(&self) -> bool {
+        let coordinates = self.coordinates(1).into_iter().flatten();
+        let written = self.first_indices().iter().cloned();
+        let algorithm = self.body.resolver.algorithm;
+        written
+            .chain(coordinates.filter_map(|it| it.node))
+            .any(|index| {
+                let index = index.argument();
+                let mut references = algorithm.references(index.expr.span).into_iter();
+                references.any(|(name, _)| {
+                    matches!(
+                        index.scope.lookup(&name),
+                        Some(Meaning::ProcedureArgument(_))
+                    )
+                })
+            })
+    }
+
+    /// Returns the span of the first index if it is a parameter of a procedure whose value is `self`.
+    pub(super) fn own_parameter(&self) -> Option<Span> {
+        let [index] = self.first_indices() else {
+            return None;
+        };
+        let index = index.argument();
+        let is_parameter =
+            matches!(index.expr.kind, ExprKind::Name(_)) && self.has_parameter_index();
+        (is_parameter && self.body.resolver.key(&index) == "self").then_some(index.expr.span)
+    }
+
+    pub(super) fn first_indices(&self) -> &'b [Node<'a>] {
+        match self.place().path.first() {
+            Some(Segment::Index(indices)) => indices,
+            Some(Segment::Field(_)) | None => &[],
+        }
     }
 
     /// Returns the first index as a single coordinate.
@@ -164,7 +202,12 @@ fn claimed_keys<'a>(
     let body = own[0].0.body;
     let has = |key: &str, is_write: bool| {
         own.iter().any(|(access, at)| {
-            access.effect().is_some() == is_write && at.as_ref().is_some_and(|at| at.key == key)
+            let is_room = access
+                .read()
+                .is_some_and(|read| matches!(read.kind, ReadKind::Room(_)));
+            !is_room
+                && access.effect().is_some() == is_write
+                && at.as_ref().is_some_and(|at| at.key == key)
         })
     };
 
@@ -181,7 +224,11 @@ fn claimed_keys<'a>(
                     other.process == own[0].0.process || excludes(other.body.resolver, key)
                 };
                 let is_user = has(key, true) || entries == Entries::Inboxes;
-                body.is_single() && (is_used_as_own || is_user && all.iter().all(is_free))
+                let is_another_id =
+                    |other: &Access<'_, 'a>| other.body.is_single() && !is_free(other);
+                body.is_single()
+                    && !all.iter().any(is_another_id)
+                    && (is_used_as_own || is_user && all.iter().all(is_free))
             }
         };
         if is_claimed && !keys.contains(key) {
@@ -203,11 +250,13 @@ fn excludes(resolver: Resolver<'_>, key: &str) -> bool {
         process: None,
         ..resolver
     };
-    let set = match resolver.process.map(|process| &process.selves) {
-        Some(Initial::Element(set)) => outside.unfold(&Scope::default().node(set)),
-        Some(Initial::Value(id)) => return outside.key(&Scope::default().node(id)) != key,
-        Some(Initial::None) | None => return false,
+    if let Some(id) = resolver.process.and_then(single_id) {
+        return outside.key(&Scope::default().node(id)) != key;
+    }
+    let Some(Initial::Element(set)) = resolver.process.map(|process| &process.selves) else {
+        return false;
     };
+    let set = outside.unfold(&Scope::default().node(set));
 
     if let Some((_, removed)) = set.as_infix(Op::Difference) {
         let removed = outside.unfold(&removed);

@@ -5,7 +5,7 @@ use super::algorithm::{initializer, Algorithm};
 use super::ownership::Access;
 use super::receives::Receive;
 use super::roles::{Cause, Obstacle, Role, Roles};
-use super::updates::Change;
+use super::updates::{Change, Collection};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators::Op;
 use crate::base::symbol::Symbol;
@@ -41,6 +41,10 @@ pub(super) fn summary(model: &Algorithm, roles: &Roles) -> Vec<String> {
             Role::History => "is a history variable, which only the checker keeps".to_owned(),
             Role::MessageSet { .. } => "is a MessageSet".to_owned(),
             Role::Link(link) => match link.receive {
+                Receive::Direct { .. } if link.collection == Collection::Set => {
+                    "is a ReliableLink, which unlike a set keeps the order of each sender"
+                        .to_owned()
+                }
                 Receive::Direct { .. } => format!("is a {}", link.standard_macro()),
                 Receive::Peek { .. } | Receive::Deliver => {
                     format!(

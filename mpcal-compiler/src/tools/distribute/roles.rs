@@ -1,6 +1,7 @@
 //! The role of each global variable on a cluster: a process's own state, a link, a set of messages, or shared state.
 
-use super::accesses::{Body, ReadKind, Selector};
+use super::accesses::{Body, ReadKind};
+use super::addresses::Selector;
 use super::algorithm::{capitalized, single_id, Algorithm, FreshNames};
 use super::node::Dependence;
 use super::ownership::{accesses, remote, sole_process, Access, Entries};
@@ -105,6 +106,8 @@ pub(super) struct Roles {
     pub(super) variables: Vec<(Symbol, Role)>,
     /// The budget of the message sets.
     pub(super) stale_reads: String,
+    /// The constant with the first value of that budget.
+    pub(super) max_stale_reads: String,
     /// The operator that lists the elements of a set, so that they can be sent.
     pub(super) set_to_sequence: String,
 }
@@ -125,6 +128,11 @@ impl Roles {
             .iter()
             .filter(|(_, role)| matches!(role, Role::MessageSet { .. }));
         sets.map(|(name, _)| *name)
+    }
+
+    /// Returns the constant that bounds the stale reads, if there is a message set.
+    pub(super) fn budget_constant(&self) -> Option<&str> {
+        self.message_sets().next().map(|_| &*self.max_stale_reads)
     }
 
     pub(super) fn links(&self) -> impl Iterator<Item = &Link> {
@@ -199,6 +207,7 @@ pub(super) fn assign<'b, 'a>(
     let mut roles = Roles {
         variables: assigned,
         stale_reads: names.declare(&["staleReads"]),
+        max_stale_reads: names.declare(&["MaxStaleReads"]),
         set_to_sequence: names.declare(&["AsSequence"]),
     };
     name_resources(&mut roles, names);
@@ -322,6 +331,15 @@ impl<'b, 'a> Candidate<'_, 'b, 'a> {
                 .effect()
                 .is_some_and(|it| Sends::is_supported(send.body.resolver, &address, it))
         });
+        let is_mixed = |send: &&Access<'b, 'a>| {
+            let constructor = send.effect().and_then(|it| it.constructor.as_ref());
+            let mut local = receiving
+                .iter()
+                .filter_map(Access::effect)
+                .filter(|it| !it.loops.is_empty());
+            constructor.is_some_and(|(_, value)| local.any(|it| it.is_from(value)))
+        };
+        unsupported.extend(sends.iter().filter(is_mixed));
         if !unsupported.is_empty() {
             return Err((Cause::UnknownSend, unsupported));
         }
@@ -332,7 +350,10 @@ impl<'b, 'a> Candidate<'_, 'b, 'a> {
         receivers.dedup();
         let is_buffer_per_process = match address {
             Address::Indices(Some(_)) => {
-                !remote(&receiving, Entries::Inboxes, Access::first_index).is_empty()
+                let is_parameter =
+                    |it: &Access<'b, 'a>| it.has_parameter_index() && it.own_parameter().is_none();
+                receiving.iter().any(is_parameter)
+                    || !remote(&receiving, Entries::Inboxes, Access::first_index).is_empty()
             }
             Address::Indices(None) | Address::Receiver(_) => false,
             Address::Field(_) => true,
@@ -480,27 +501,21 @@ impl<'b, 'a> Candidate<'_, 'b, 'a> {
         }
     }
 
-    /// Finds the field that every receiver of a common collection compares with its id.
+    /// Finds the field that every read of a common collection compares with the reader's id.
     fn address_field(
         &self,
         sends: &[Access<'b, 'a>],
         receiving: &[Access<'b, 'a>],
         collection: Collection,
     ) -> Result<Address, Rejection<'b, 'a>> {
-        let fields_of = |access: &Access<'b, 'a>| -> Vec<Selector> {
-            let statements = access.body.all().into_iter();
-            statements
-                .flat_map(|it| it.address_fields.iter().copied())
-                .collect()
+        let reads = || {
+            receiving
+                .iter()
+                .filter_map(|access| Some((*access, access.read()?)))
         };
-        let mut declarations = receiving.to_vec();
-        declarations.dedup_by_key(|access| access.process);
-
-        let mut fields = declarations.first().map(fields_of).unwrap_or_default();
-        for declaration in &declarations {
-            let tested = fields_of(declaration);
-            fields.retain(|field| tested.contains(field));
-        }
+        let mut fields: Vec<_> = reads()
+            .flat_map(|(_, read)| read.addresses.iter().copied())
+            .collect();
         let has_field = |send: &Access<'b, 'a>, field| {
             Sends::has_field(send.body.resolver, send.effect()?, field)
         };
@@ -509,21 +524,27 @@ impl<'b, 'a> Candidate<'_, 'b, 'a> {
                 .iter()
                 .any(|send| has_field(send, *field) == Some(true))
         });
-        fields.sort_by_key(|field| {
-            let is_named = |name: &&str| *field == Selector::Field(Symbol::from(*name));
-            let lacks_field = sends
-                .iter()
-                .any(|send| has_field(send, *field) == Some(false));
+        let unaddressed = |field: &Selector| -> Vec<_> {
+            let others = reads().filter(|(_, read)| !read.addresses.contains(field));
+            others.map(|(access, _)| access).collect()
+        };
+        let best = fields.iter().min_by_key(|field| {
+            let is_named = |name: &&str| **field == Selector::Field(Symbol::from(*name));
             (
-                lacks_field,
+                unaddressed(field).len(),
                 ADDRESS_FIELDS
                     .iter()
                     .position(is_named)
                     .unwrap_or(usize::MAX),
             )
         });
-        if let Some(field) = fields.first().filter(|_| collection != Collection::Queue) {
-            return Ok(Address::Field(*field));
+        if let Some(field) = best.filter(|_| collection != Collection::Queue) {
+            let others = unaddressed(field);
+            return if others.is_empty() {
+                Ok(Address::Field(*field))
+            } else {
+                Err((Cause::RemoteInbox, others))
+            };
         }
 
         let mut removals = receiving.to_vec();
@@ -581,13 +602,24 @@ fn has_one_sender(sends: &[Access<'_, '_>], depth: usize) -> bool {
     sole_process(sends).is_some() || (0..2).any(names_sender)
 }
 
-/// Returns the spans of the reads of `link`'s buffer that are no guards, without repetitions.
+/// Returns the conditions and other expressions that read `link`'s buffer without waiting for a message.
 pub(super) fn tests_of_buffer(bodies: &[Body<'_>], link: &Link) -> Vec<Span> {
-    let reads = accesses(bodies, link.variable)
+    let span = |access: Access<'_, '_>| {
+        let read = access
+            .read()
+            .filter(|read| matches!(read.kind, ReadKind::Value))?;
+        Some(match &access.statement?.syntax.kind {
+            StmtKind::If(condition, ..)
+            | StmtKind::While(condition, _)
+            | StmtKind::Await(condition) => condition.span,
+            StmtKind::Assign(_) => access.statement?.syntax.span,
+            _ => read.span,
+        })
+    };
+    let mut spans: Vec<_> = accesses(bodies, link.variable)
         .into_iter()
-        .filter_map(|it| it.read());
-    let tests = reads.filter(|read| matches!(read.kind, ReadKind::Value));
-    let mut spans: Vec<_> = tests.map(|read| read.span).collect();
+        .filter_map(span)
+        .collect();
     spans.sort();
     spans.dedup();
     spans

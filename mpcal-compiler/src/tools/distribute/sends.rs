@@ -1,6 +1,7 @@
 //! The statement that sends the messages of one effect: a write to the link, a broadcast or a batch.
 
-use super::accesses::{Selector, Update};
+use super::accesses::Update;
+use super::addresses::Selector;
 use super::algorithm::FreshNames;
 use super::edits::{text, Text};
 use super::inline::{Context, Inline};

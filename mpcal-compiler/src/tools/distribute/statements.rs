@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use super::accesses::{conjuncts, Body, Read, ReadKind, Statement, Update};
 use super::algorithm::{contains, initializer, Algorithm, FreshNames};
 use super::edits::{text, Edits, Text};
-use super::inline::{Context, Inline};
+use super::inline::{bound_names, Context, Inline};
 use super::node::{Coordinate, Place, Resolver, Scope, Segment};
 use super::receives::{self, is_guard, is_head, Receive};
 use super::roles::{Address, Link, Role, Roles};
@@ -128,8 +128,40 @@ impl<'r, 'a> Rewriter<'r, 'a> {
                 _ => false,
             };
             if must_inline {
+                self.avoid_capture(call.expr.span)?;
                 return Err(Inline::Call(call.clone()));
             }
+        }
+        Ok(())
+    }
+
+    /// Fails if an operator that `span` calls binds a name that means something else here, because its text will move here.
+    fn avoid_capture(&self, span: Span) -> Result<(), Inline<'a>> {
+        let algorithm = self.algorithm();
+        let mut taken = self.statement.scope.names(algorithm);
+        taken.extend(
+            algorithm
+                .references(self.statement.syntax.span)
+                .into_iter()
+                .map(|(name, _)| name),
+        );
+        taken.extend(algorithm.declared_in_block());
+
+        let called = algorithm.reachable_names(span, &[]).into_iter();
+        let mut operators: Vec<_> = called
+            .filter_map(|name| algorithm.definition(name))
+            .collect();
+        operators.sort_by_key(|operator| std::cmp::Reverse(operator.span));
+        for operator in &operators {
+            // An operator without parameters or state is never unfolded into the statement.
+            if operator.parameters.is_empty() && !algorithm.stateful.contains(&operator.name.text) {
+                continue;
+            }
+            let bound = bound_names(&operator.body);
+            if let Some(name) = bound.iter().find(|name| taken.contains(name)) {
+                return Err(Inline::Rename(operator, *name));
+            }
+            taken.extend(bound);
         }
         Ok(())
     }
@@ -418,6 +450,10 @@ impl<'r, 'a> Rewriter<'r, 'a> {
             return Ok(None);
         }
 
+        for update in updates.iter().filter(|update| self.needs_rewrite(update)) {
+            self.avoid_capture(update.value.span)?;
+        }
+
         // All values are those from before the statement. A send changes nothing that the rest can read, so it goes first.
         let mut statements = Vec::new();
         let mut simultaneous = Vec::new();
@@ -432,7 +468,8 @@ impl<'r, 'a> Rewriter<'r, 'a> {
             };
 
             let link = self.roles.link(update.place.variable);
-            for (position, effect) in update.effects.iter().enumerate() {
+            let effects = with_constructors(&update.effects, link);
+            for (position, effect) in effects.iter().enumerate() {
                 match link {
                     Some(link) if link.is_send(effect) => {
                         statements.push(self.sends(link).statement(update, effect)?)
@@ -442,7 +479,7 @@ impl<'r, 'a> Rewriter<'r, 'a> {
                     }
                     _ => {
                         let is_local = |it: &&Effect<'a>| link.is_none_or(|link| !link.is_send(it));
-                        let mut earlier = update.effects[..position].iter().filter(is_local);
+                        let mut earlier = effects[..position].iter().filter(is_local);
                         let is_repeated =
                             earlier.any(|it| self.resolver.is_same_place(&it.place, &effect.place));
                         let assignment = self.local_assignment(effect)?;
@@ -541,6 +578,35 @@ impl<'r, 'a> Rewriter<'r, 'a> {
             value
         ])
     }
+}
+
+/// Returns `effects`, with each function constructor that updates many of the process's own entries as one effect.
+fn with_constructors<'a>(effects: &[Effect<'a>], link: Option<&Link>) -> Vec<Effect<'a>> {
+    let is_local_loop =
+        |it: &&Effect<'a>| !it.loops.is_empty() && link.is_none_or(|link| !link.is_send(it));
+    let mut merged = effects.to_vec();
+    for (place, value) in effects
+        .iter()
+        .filter(is_local_loop)
+        .filter_map(|it| it.constructor.as_ref())
+    {
+        let Some(position) = merged.iter().position(|it| it.is_from(value)) else {
+            continue;
+        };
+
+        // Only the conditions outside the constructor still apply.
+        let mut conditions = merged[position].conditions.clone();
+        conditions.retain(|(condition, _)| !contains(value.expr.span, condition.expr.span));
+        merged.retain(|it| !it.is_from(value));
+        merged.insert(
+            position,
+            Effect {
+                conditions,
+                ..Effect::new(place, Change::Replace(value.clone()))
+            },
+        );
+    }
+    merged
 }
 
 /// Returns the insertions that make `new` the first statement of `body`.

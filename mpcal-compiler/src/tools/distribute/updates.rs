@@ -45,6 +45,8 @@ pub(super) struct Effect<'a> {
     pub(super) change: Change<'a>,
     /// The function constructors around the effect, which apply it at each index of their domains.
     pub(super) loops: Vec<&'a Binding>,
+    /// The outermost function constructor that has the effect, with the place whose new value it is.
+    pub(super) constructor: Option<(Place<'a>, Node<'a>)>,
     /// The conditions of `IF` around the effect, each with the value that it must have.
     pub(super) conditions: Vec<(Node<'a>, bool)>,
 }
@@ -62,13 +64,20 @@ pub(super) enum Change<'a> {
 }
 
 impl<'a> Effect<'a> {
-    fn new(place: &Place<'a>, change: Change<'a>) -> Self {
+    pub(super) fn new(place: &Place<'a>, change: Change<'a>) -> Self {
         Self {
             place: place.clone(),
             change,
             loops: Vec::new(),
+            constructor: None,
             conditions: Vec::new(),
         }
+    }
+
+    pub(super) fn is_from(&self, constructor: &Node<'a>) -> bool {
+        self.constructor
+            .as_ref()
+            .is_some_and(|(_, own)| own.expr.span == constructor.expr.span)
     }
 
     /// Returns the kind of collection to which the effect adds, or `None` if it does something else.
@@ -154,7 +163,11 @@ impl<'a> Decomposition<'a> {
                 Some(effects)
             }
             ExprKind::Function(bindings, body) => {
-                self.function(place, bindings, &value.child(body))
+                let mut effects = self.function(place, bindings, &value.child(body))?;
+                for effect in &mut effects {
+                    effect.constructor = Some((place.clone(), value.clone()));
+                }
+                Some(effects)
             }
             ExprKind::If(condition, then, otherwise) => {
                 let mut effects = Vec::new();

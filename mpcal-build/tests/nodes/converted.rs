@@ -1,0 +1,259 @@
+//! The results of `convert --distribute` run as separate processes, and their traces validate.
+//!
+//! The corpus tests take published algorithms as they are, and add only a configuration.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use std::{env, fs, thread};
+
+use mpcal_test_support::{mpcal_build, CommandExt, OutputExt};
+
+use crate::run::Run;
+
+/// The time for which the nodes of an algorithm that never terminates run on.
+const DURATION: Duration = Duration::from_millis(500);
+
+fn checkout(variable: &str) -> PathBuf {
+    PathBuf::from(env::var_os(variable).unwrap_or_else(|| panic!("{variable} names a checkout")))
+}
+
+/// Copies the algorithm at `path` to a file that is named after its module, beside a wrapper with `definitions` and
+/// `entries`. Returns the exit code and the report of the conversion.
+fn convert(run: &Run, path: &Path, definitions: &str, entries: &str) -> (Option<i32>, String) {
+    let text = String::from_utf8_lossy(&fs::read(path).unwrap()).into_owned();
+    let (_, header) = text.split_once("MODULE").unwrap();
+    let name = header.split_whitespace().next().unwrap();
+
+    run.write(&format!("{name}.tla"), &text);
+    run.write(
+        "MC.tla",
+        &format!("---- MODULE MC ----\nEXTENDS {name}\n{definitions}\n===="),
+    );
+    run.write(
+        "MC.cfg",
+        &format!("SPECIFICATION Spec\nCHECK_DEADLOCK FALSE\n{entries}\n"),
+    );
+    run.mpcal("convert --distribute --module Converted MC.tla")
+}
+
+/// Converts an algorithm that only passes messages, and returns the exit code and the output of its refinement check.
+fn refine(run: &Run, path: &Path, definitions: &str, entries: &str) -> (Option<i32>, String) {
+    let (code, report) = convert(run, path, definitions, entries);
+    assert!(code == Some(0) && !report.contains("one node"), "{report}");
+    run.mpcal("verify ConvertedRefinement.tla")
+}
+
+/// Runs each process on its own node, until those in `finishing` have terminated.
+fn assert_runs(run: &mut Run, tables: &str, processes: &[&str], finishing: &[usize]) {
+    run.compile("Converted");
+    run.build("converted");
+
+    let names: Vec<_> = (0..processes.len()).map(|at| format!("n{at}")).collect();
+    let nodes: Vec<_> = names
+        .iter()
+        .map(String::as_str)
+        .zip(processes.iter().copied())
+        .collect();
+    run.write_cluster("cluster.toml", tables, &nodes);
+    for name in &names {
+        run.start(name);
+    }
+
+    for at in finishing {
+        run.join(&names[*at]);
+    }
+    thread::sleep(DURATION);
+    run.stop();
+    run.assert_valid_trace("Converted.tla");
+}
+
+fn assert_refines_and_runs(path: &Path, entries: &str, processes: &[&str], finishing: &[usize]) {
+    let mut run = Run::new();
+    let (code, verdict) = refine(&run, path, "", entries);
+    assert_eq!(code, Some(0), "{verdict}");
+    assert_runs(&mut run, "", processes, finishing);
+}
+
+#[test]
+fn converted_queues_and_sets_run_as_clusters() {
+    let originals = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/distribute");
+    for name in ["Peek.tla", "Addressed.tla"] {
+        assert_refines_and_runs(&originals.join(name), "", &["0", "1", "2"], &[0, 1, 2]);
+    }
+}
+
+#[test]
+#[ignore = "needs EXAMPLES_CHECKOUT: cargo xtask corpus"]
+fn chang_roberts_refines_and_runs() {
+    let path = checkout("EXAMPLES_CHECKOUT").join("specifications/chang_roberts/ChangRoberts.tla");
+    let mut run = Run::new();
+    let (code, verdict) = refine(
+        &run,
+        &path,
+        "Ids == <<2, 1, 3>>",
+        "CONSTANTS N = 3 Id <- Ids",
+    );
+    assert_eq!(code, Some(0), "{verdict}");
+
+    assert_runs(
+        &mut run,
+        "[initial]\nnode.initiator._ = true",
+        &["1", "2", "3"],
+        &[],
+    );
+    let (_, steps) = run.mpcal("trace show Converted.tla steps");
+    assert!(steps.contains("won"), "{steps}");
+}
+
+#[test]
+#[ignore = "needs PLUSCALSPECS_CHECKOUT: cargo xtask corpus"]
+fn chain_replication_refines_and_runs() {
+    let path = checkout("PLUSCALSPECS_CHECKOUT").join("ReplicationChain.tla");
+    let constants = r#"CONSTANTS Nodes = {"a", "b", "c"} head = "a" tail = "c" NumMsgs = 3"#;
+    assert_refines_and_runs(&path, constants, &["\"head\"", "\"b\"", "\"c\""], &[0]);
+}
+
+#[test]
+#[ignore = "needs PLUSCALSPECS_CHECKOUT: cargo xtask corpus"]
+fn craq_refines_and_runs() {
+    let path = checkout("PLUSCALSPECS_CHECKOUT").join("CRAQ.tla");
+    let constants = r#"CONSTANTS Nodes = {"a", "b", "c"} head = "a" tail = "c"
+        Clients = {"x"} Objects = {"o"} NumWrites = 1 NumReads = 1"#;
+    assert_refines_and_runs(
+        &path,
+        constants,
+        &["\"x\"", "\"head\"", "\"b\"", "\"tail\""],
+        &[0],
+    );
+}
+
+#[test]
+#[ignore = "needs TLA_SEMINAR_CHECKOUT: cargo xtask corpus"]
+fn two_phase_commit_refines_and_runs() {
+    let path = checkout("TLA_SEMINAR_CHECKOUT").join("2PC/2PCMP.tla");
+    assert_refines_and_runs(
+        &path,
+        "CONSTANT TMMAYFAIL = FALSE",
+        &["0", "1", "2", "3"],
+        &[0, 1, 2, 3],
+    );
+}
+
+#[test]
+#[ignore = "needs PLUSCAL_EXAMPLES_CHECKOUT: cargo xtask corpus"]
+fn paxos_and_ben_or_assume_that_messages_are_seen_at_once_and_run() {
+    let cases = [
+        (
+            "Paxos/pax2.tla",
+            "",
+            "CONSTANTS M = 1 N = 3 STOP = 1 MAXB = 1",
+            &["0", "1", "2", "3"][..],
+            &[0][..],
+        ),
+        (
+            "BenOr/benor.tla",
+            "Input == <<0, 1, 1>>",
+            "CONSTANTS N = 3 F = 1 MAXROUND = 2 INPUT <- Input",
+            &["1", "2", "3"],
+            &[0, 1, 2],
+        ),
+    ];
+    for (path, definitions, entries, processes, finishing) in cases {
+        let mut run = Run::new();
+        let path = checkout("PLUSCAL_EXAMPLES_CHECKOUT").join(path);
+        let (code, verdict) = refine(&run, &path, definitions, entries);
+        println!("{}: {verdict}", path.display());
+        assert!(code == Some(0) || verdict.contains("EveryMessageIsSeenAtOnce is violated"));
+        assert_runs(&mut run, "", processes, finishing);
+    }
+}
+
+#[test]
+#[ignore = "needs PLUSCAL_EXAMPLES_CHECKOUT and BULLY_CHECKOUT: cargo xtask corpus"]
+fn reads_of_remote_state_are_reported() {
+    let examples = checkout("PLUSCAL_EXAMPLES_CHECKOUT");
+    let cases = [
+        (
+            examples.join("VoldemortKV/voldchain.tla"),
+            "CONSTANTS N = 2 C = 1 STOP = 0 FAILNUM = 0",
+            [
+                "reads `chain`, which another process assigns",
+                "the global counter `FailNum`",
+            ],
+        ),
+        (
+            examples.join("SyncConsensus/syncCon3.tla"),
+            "CONSTANTS N = 2 FAILNUM = 1",
+            [
+                "an entry of `pt` that is not its own",
+                "from `up` whether another process has failed",
+            ],
+        ),
+        (
+            checkout("BULLY_CHECKOUT").join("bully.tla"),
+            "CONSTANT PeersAmount = 3",
+            [
+                "an entry of `channels` that is not its own",
+                "the random value of `others_who_failed`",
+            ],
+        ),
+    ];
+    for (path, entries, messages) in cases {
+        let (_, report) = convert(&Run::new(), &path, "", entries);
+        assert!(
+            messages.iter().all(|message| report.contains(message)),
+            "{report}"
+        );
+    }
+}
+
+fn algorithms(directory: &Path, found: &mut Vec<PathBuf>) {
+    for entry in fs::read_dir(directory).unwrap() {
+        let path = entry.unwrap().path();
+        let is_module = path.extension().is_some_and(|extension| extension == "tla");
+        if path.is_dir()
+            && path
+                .extension()
+                .is_none_or(|extension| extension != "toolbox")
+        {
+            algorithms(&path, found);
+        } else if is_module {
+            let text = String::from_utf8_lossy(&fs::read(&path).unwrap()).into_owned();
+            found.extend((text.contains("--algorithm") || text.contains("--fair")).then_some(path));
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs PUBLIC_PLUSCAL, PLUSCAL_TESTS, TLA_LIBRARY and COMMUNITY_MODULES: cargo xtask corpus"]
+fn every_published_algorithm_is_distributed_or_refused() {
+    let mut paths = Vec::new();
+    algorithms(&checkout("PUBLIC_PLUSCAL"), &mut paths);
+    algorithms(&checkout("PLUSCAL_TESTS"), &mut paths);
+
+    let mut converted_count = 0;
+    for path in &paths {
+        // With `--stdout` nothing is written, but the model must still pass the checks of `check`.
+        let mut command = mpcal_build("convert --distribute --stdout --include");
+        command
+            .arg(checkout("COMMUNITY_MODULES"))
+            .arg("--include")
+            .arg(checkout("TLA_LIBRARY"));
+        let (code, output) = command.arg(path).run().code_and_text();
+
+        let is_refused = code == Some(1)
+            && output.contains("error[")
+            && !output.contains("a bug in mpcal-build");
+        assert!(
+            code == Some(0) || is_refused,
+            "{}:\n{output}",
+            path.display()
+        );
+        converted_count += usize::from(code == Some(0));
+    }
+    println!(
+        "{converted_count} of {} algorithms were converted",
+        paths.len()
+    );
+    assert!(converted_count > 0);
+}
