@@ -156,3 +156,28 @@ fn an_operator_sees_the_same_view_as_its_step_without_the_new_messages() {
     project.expect("verify m.tla", 0, PASSED);
     project.expect("rust m.tla", 0, "self.msgs.read(section");
 }
+
+#[test]
+fn an_annotation_describes_only_the_declared_parameters() {
+    let compile = |has: &str, count: &str, status, report| {
+        let definitions = format!(
+            "\n\\* @type: {has};\nHas(n) == n \\in msgs\n\\* @type: {count};\nCount == Cardinality(msgs)\n"
+        );
+        let text = format!(
+            r"EXTENDS Naturals, FiniteSets
+(* --mpcal M {{
+  define {{ {definitions} }}
+  archetype A(ref msgs) {{ a: await Has(1) /\ Count = 1; }}
+  variables msgs = {{1}};
+  process (p = 1) == instance A(ref msgs);
+}} *)"
+        );
+        Project::new(&[("m.tla", &module("m", &text))]).expect("rust m.tla", status, report);
+    };
+
+    compile("(Int) => Bool", "Int", 0, "fn has(");
+    compile("(Int) => Bool", "() => Int", 0, "fn count(");
+    compile("(Str) => Bool", "Int", 1, "`Has` cannot hold this value");
+    compile("(Int) => Bool", "Str", 1, "`Count` cannot hold this value");
+    compile("Bool", "Int", 1, "`Has` takes 1 argument,");
+}

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use super::resolved::{Expr, VariableId};
+use super::resolved::{Definition, Expr, Model, VariableId};
 use crate::base::diagnostic::Diagnostic;
 use crate::base::source::Span;
 
@@ -21,4 +21,24 @@ pub(crate) struct ImpliedAccess {
     pub(crate) parameter: VariableId,
     pub(crate) is_write: bool,
     pub(crate) indices: Vec<Expr>,
+}
+
+impl Model {
+    /// Returns the position of the first parameter of `operator` that a type annotation with `count` parameters
+    /// describes, or `None` if that number is wrong.
+    ///
+    /// Specialization puts one parameter for each global variable first, with the location of the operator's name. An
+    /// annotation describes all of these or none.
+    pub(crate) fn first_annotated(&self, operator: &Definition, count: usize) -> Option<usize> {
+        let skipped = operator.parameters.len().checked_sub(count)?;
+        (skipped == 0 || skipped == self.passed_global_count(operator)).then_some(skipped)
+    }
+
+    /// Returns the number of the parameters of `operator` that stand for global variables.
+    pub(crate) fn passed_global_count(&self, operator: &Definition) -> usize {
+        let parameters = operator.parameters.iter().map(|id| self.bound(*id));
+        parameters
+            .take_while(|parameter| parameter.span == operator.span)
+            .count()
+    }
 }

@@ -142,20 +142,17 @@ impl AnnotationChecker<'_, '_> {
 
         // An operator without `parts` is the stub of one that its copies have replaced.
         for o in model.operators.iter().filter(|o| !o.parts.is_empty()) {
-            match self.annotation(o.span) {
-                Some(AnnotatedType::Operator(parameters, result))
-                    if parameters.len() == o.parameters.len() =>
-                {
-                    self.check_value(&o.body, &result, o.span, &o.name);
+            if let Some(annotated) = self.annotation(o.span) {
+                let (count, result) = match &annotated {
+                    AnnotatedType::Operator(parameters, result) => (parameters.len(), &**result),
+                    value => (0, value),
+                };
+                if model.first_annotated(o, count).is_some() {
+                    self.check_value(&o.body, result, o.span, &o.name);
+                } else {
+                    let declared = o.parameters.len() - model.passed_global_count(o);
+                    self.report_wrong_arity(o.span, &o.name, declared);
                 }
-                Some(AnnotatedType::Operator(..)) => {
-                    self.report_wrong_arity(o.span, &o.name, o.parameters.len())
-                }
-                Some(_) if !o.parameters.is_empty() => {
-                    self.report_wrong_arity(o.span, &o.name, o.parameters.len())
-                }
-                Some(annotated) => self.check_value(&o.body, &annotated, o.span, &o.name),
-                None => {}
             }
             self.check_calls(&o.body);
         }
@@ -280,8 +277,9 @@ impl AnnotationChecker<'_, '_> {
         if let ExprKind::Call(id, args) = &e.kind {
             let operator = &self.model.operators[id.index()];
             if let Some(AnnotatedType::Operator(parameters, _)) = self.annotation(operator.span) {
-                if parameters.len() == args.len() {
+                if let Some(first) = self.model.first_annotated(operator, parameters.len()) {
                     args.iter()
+                        .skip(first)
                         .zip(&parameters)
                         .for_each(|(a, w)| self.check_value(a, w, operator.span, &operator.name));
                 }

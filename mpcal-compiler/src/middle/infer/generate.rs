@@ -312,15 +312,19 @@ impl Generator<'_> {
                 continue;
             };
             match self.solver.get(t).clone() {
-                Term::Operator(parameters, result) if parameters.len() == o.parameters.len() => {
-                    for (p, t) in o.parameters.iter().zip(parameters) {
+                Term::Operator(parameters, result) => {
+                    // `annotation_mismatch` reports a wrong number of parameters later.
+                    let Some(first) = model.first_annotated(o, parameters.len()) else {
+                        continue;
+                    };
+                    for (p, t) in o.parameters[first..].iter().zip(parameters) {
                         self.solver.require_same(t, self.bounds[p.index()]);
                     }
                     self.solver.require_same(result, self.results[n]);
                 }
-                // `annotation_mismatch` reports a wrong number of parameters later.
-                Term::Operator(..) => {}
-                _ if o.parameters.is_empty() => self.solver.require_same(t, self.results[n]),
+                _ if model.first_annotated(o, 0).is_some() => {
+                    self.solver.require_same(t, self.results[n]);
+                }
                 _ => {}
             }
         }
