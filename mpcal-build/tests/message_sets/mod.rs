@@ -107,6 +107,15 @@ fn a_guard_may_reject_a_stale_view_but_fairness_forces_none() {
 }
 
 #[test]
+fn a_last_step_that_spends_the_budget_leaves_no_view() {
+    let model = module("get: view := msgs;").replace(
+        "Unspent == stale = Stale",
+        "HasNoViews == stale = 0 => seen = <<>>",
+    );
+    state_count(&model, 1, "INVARIANT HasNoViews");
+}
+
+#[test]
 fn every_view_has_the_initial_messages() {
     let model =
         module(r"get: assert 7 \in msgs;").replace("msgs = {},", r"msgs = {n \in 6..7 : n > 6},");

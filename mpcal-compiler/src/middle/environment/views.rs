@@ -60,7 +60,7 @@ pub(super) fn forget_at_exit(builder: &mut Builder<'_>, bodies: &mut [&mut Body]
                 builder.span = section.span;
                 section.block.each_mut(&mut |block| {
                     if matches!(block.end, End::Goto(Jump::Done)) {
-                        block.steps.push(forget_own(builder, views));
+                        block.steps.extend(forget_own(builder, views));
                     }
                 });
             }
@@ -68,16 +68,25 @@ pub(super) fn forget_at_exit(builder: &mut Builder<'_>, bodies: &mut [&mut Body]
     }
 }
 
-/// Returns the step `views := [viewer \in (DOMAIN views) \ {self} |-> views[viewer]]`.
-fn forget_own(builder: &mut Builder<'_>, views: VariableId) -> Step {
-    let all = builder.expr(ExprKind::Variable(views));
+/// Returns the steps of `views := [viewer \in (DOMAIN views) \ {self} |-> views[viewer]]`.
+fn forget_own(builder: &mut Builder<'_>, views: VariableId) -> [Step; 2] {
+    // The checker would take the variable's name for its value from before the step, unlike the translation.
+    let current = builder.bound("views");
+    let read = Step::Read {
+        bound: current,
+        parameter: views,
+        indices: Vec::new(),
+        span: builder.span,
+    };
+
+    let all = builder.expr(ExprKind::Bound(current));
     let viewers = builder.apply(Op::Domain, vec![all]);
     let id = builder.expr(ExprKind::SelfId);
     let own = builder.expr(ExprKind::Set(vec![id]));
     let others = builder.apply(Op::Difference, vec![viewers, own]);
 
     let viewer = builder.bound("viewer");
-    let all = builder.expr(ExprKind::Variable(views));
+    let all = builder.expr(ExprKind::Bound(current));
     let key = builder.expr(ExprKind::Bound(viewer));
     let view = builder.index(all, key);
 
@@ -87,5 +96,5 @@ fn forget_own(builder: &mut Builder<'_>, views: VariableId) -> Step {
         set: Box::new(others),
     };
     let remaining = builder.expr(ExprKind::Function(vec![binding], Box::new(view)));
-    builder.assign(views, remaining)
+    [read, builder.assign(views, remaining)]
 }

@@ -726,6 +726,9 @@ impl Generator<'_> {
                         self.boundary.inputs.push(read);
                     }
                     self.solver.flow(self.bounds[bound.index()], read);
+                } else if self.input.model.variable(*parameter).kind == VariableKind::Global {
+                    let global = self.variables[parameter.index()];
+                    self.solver.require_same(self.bounds[bound.index()], global);
                 }
             }
             Step::Write {

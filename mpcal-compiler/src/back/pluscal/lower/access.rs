@@ -49,6 +49,15 @@ impl Lowerer<'_, '_> {
             span,
         } = read;
         let Some(target) = frame.refs.get(&parameter).copied() else {
+            // An environment step reads a global variable directly.
+            if self.lowered.model.variable(parameter).kind == VariableKind::Global {
+                let value = self.indexed_variable(parameter, &indices, span);
+                out.push(Step::Let {
+                    bound,
+                    value,
+                    author: false,
+                });
+            }
             return false;
         };
         let substitute = self
