@@ -19,5 +19,6 @@ pub(crate) mod footprint;
 pub(crate) mod mapping;
 mod ready_set;
 pub(crate) mod section;
+pub(crate) mod stuttering;
 pub(crate) mod subscription;
 pub(crate) mod wait_list;

@@ -213,6 +213,12 @@ impl Monitor {
         program.complete_views(&mut state.globals, &state.processes[process]);
         state.globals.extend_from_slice(&self.added_globals);
 
+        // A node does not take the stuttering steps of a process that uses a set of messages.
+        let skips_stuttering = self
+            .observer
+            .standard_parameters(process)
+            .any(|(_, standard)| standard == Standard::MessageSet);
+
         let mut accessed = BTreeSet::new();
         let mut visited = BTreeSet::from([state.globals.clone()]);
         let mut pending = vec![state.globals];
@@ -229,7 +235,16 @@ impl Monitor {
             if let Some(fault) = successors.fault {
                 return Err(self.unchecked(process, &describe_fault(&self.checked.sources, &fault)));
             }
-            if successors.ways.is_empty() {
+            let is_skipped = |step: &Transition| {
+                let keeps = |(at, value): &(u16, Value)| {
+                    let at = usize::from(*at);
+                    globals[at] == *value || budgets.contains(&ObservedVariable::Global(at))
+                };
+                skips_stuttering
+                    && step.process == state.processes[process]
+                    && step.globals.iter().all(keeps)
+            };
+            if successors.ways.iter().all(is_skipped) {
                 return Ok(());
             }
             if visited.len() > MAX_CHOICES {

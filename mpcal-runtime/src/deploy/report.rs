@@ -208,7 +208,8 @@ impl NodeCore {
         let is_internal_obstacle = match &path.obstacle {
             Obstacle::Read(resource) | Obstacle::Write(resource) => is_internal(resource),
             Obstacle::Guard { .. } | Obstacle::EmptySet => true,
-            Obstacle::Other => false,
+            // The model can take a step without an effect, so it is in no deadlock.
+            Obstacle::Other | Obstacle::NoEffect => false,
         };
 
         // A timer that the path has read can send the step down another path, and a new member can send a message.

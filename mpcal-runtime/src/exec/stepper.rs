@@ -306,9 +306,15 @@ impl<A: Archetype> Stepper<A> {
             recorder.begin();
         }
         self.section.observed.iter_mut().for_each(Vec::clear);
+        self.section.stuttering.begin_attempt();
+
         let inside = SectionScope::enter();
         self.archetype.step(&mut self.section)?;
         drop(inside);
+
+        if self.section.may_stutter() && self.before.as_ref() == Some(self.archetype.state()) {
+            return self.section.skip_stuttering();
+        }
         match &self.store {
             Some(store) => store.stage(self.archetype.state(), &mut self.section),
             None => Ok(()),

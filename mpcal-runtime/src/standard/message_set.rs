@@ -6,8 +6,8 @@
 //! The processes also announce two events to each other, which is why even a mere writer has a mailbox:
 //!
 //! * After [`FINISHED`], its peers send a process nothing more, and do not wait for it when they exit.
-//! * A second [`STARTED`] shows that a process has lost its view and its outboxes in a crash. Its peers then send all
-//!   the messages that they hold again.
+//! * After [`STARTED`], its peers send all the messages that they hold again, because the process may have lost its view
+//!   and its outboxes in a crash. A peer cannot rule that out: it may have missed or forgotten the earlier announcement.
 //!
 //! The view is volatile. The step log gets only the messages that are new at each read.
 
@@ -50,6 +50,7 @@ pub(crate) struct SetView<M: Data> {
     finished: Shared<Set<Value>>,
     /// The messages that the process has received or sent, if it reads the set.
     view: Shared<Set<M>>,
+    /// The messages that are known to be on their way to all readers, which includes the initial ones.
     sent: Shared<Set<M>>,
     /// The view at the latest read that the step log has.
     logged: Shared<Set<M>>,
@@ -70,8 +71,8 @@ impl<M: Data> SetView<M> {
             peers: members,
             mailboxes,
             finished,
-            view: Shared::new(initial),
-            sent: Shared::new(Set::new()),
+            view: Shared::new(initial.clone()),
+            sent: Shared::new(initial),
             logged: Shared::new(Set::new()),
         }
     }
@@ -95,8 +96,10 @@ impl<M: Data> SetView<M> {
                     let larger = view.union(&messages);
                     (larger.len() > view.len()).then_some(larger)
                 }),
-                STARTED if started.insert(sender.clone()) => {}
-                STARTED => self.help_recover(&sender).await,
+                STARTED => {
+                    let is_first = started.insert(sender.clone());
+                    self.help_recover(&sender, is_first).await;
+                }
                 FINISHED => self.release(sender),
                 _ => log_warning(&format!(
                     "ignored a message of the unknown kind {kind} from {sender}: run one release on all nodes"
@@ -126,13 +129,33 @@ impl<M: Data> SetView<M> {
         self.mailboxes.erased().abandon(&peer);
     }
 
-    /// Sends all known messages again, because `peer` has restarted. Other readers may lack those that it had queued.
-    async fn help_recover(&self, peer: &Value) {
+    /// Sends the known messages to `peer`, which may have restarted, and to the readers that may lack those that it
+    /// had queued. `is_first` is `true` if this process has seen no earlier start of `peer`.
+    async fn help_recover(&self, peer: &Value, is_first: bool) {
         self.run(|section| {
-            self.finished.get_mut(section).remove(peer);
+            // A late peer may exit on the `FINISHED` that waits for it, and never acknowledge what follows.
+            if is_first && self.finished.get(section).contains(&self.member.id) {
+                return Ok(());
+            }
+            if !is_first {
+                self.finished.get_mut(section).remove(peer);
+            }
+
             let sent = self.sent.get(section).clone();
-            let known = self.view.get(section).union(&sent);
-            self.send(section, MESSAGES, &known)
+            let finished = self.finished.get(section).clone();
+            let is_waiting = |other: &SetMember| {
+                other.id == *peer && other.is_reader && !finished.contains(peer)
+            };
+            if !sent.is_empty() && self.peers.iter().any(is_waiting) {
+                self.send_to(section, peer, MESSAGES, &sent)?;
+            }
+
+            let received = self.view.get(section).difference(&sent);
+            if received.is_empty() {
+                return Ok(());
+            }
+            *self.sent.get_mut(section) = sent.union(&received);
+            self.send(section, MESSAGES, &received)
         })
         .await;
     }
@@ -157,12 +180,22 @@ impl<M: Data> SetView<M> {
         let finished = self.finished.get(section).clone();
         for peer in &self.peers {
             if (peer.is_reader || kind != MESSAGES) && !finished.contains(&peer.id) {
-                let envelope = (kind, self.member.id.clone(), messages.clone());
-                self.mailboxes
-                    .write_own(section, &peer.id, envelope, usize::MAX)?;
+                self.send_to(section, &peer.id, kind, messages)?;
             }
         }
         Ok(())
+    }
+
+    fn send_to(
+        &self,
+        section: &mut Section,
+        peer: &Value,
+        kind: i64,
+        messages: &Set<M>,
+    ) -> StepResult<()> {
+        let envelope = (kind, self.member.id.clone(), messages.clone());
+        self.mailboxes
+            .write_own(section, peer, envelope, usize::MAX)
     }
 
     /// Makes the step log record only the messages of `view` that the previous read lacked.
@@ -187,6 +220,7 @@ impl<M: Data> MappingMacro for SetView<M> {
     type Write = Set<M>;
 
     fn read(&mut self, section: &mut Section, (): &()) -> StepResult<Set<M>> {
+        section.stuttering.attribute_to_set();
         let view = self.view.get(section).clone();
         if section.recorder().is_some() {
             self.log_arrivals(section, &view);
@@ -195,6 +229,7 @@ impl<M: Data> MappingMacro for SetView<M> {
     }
 
     fn write(&mut self, section: &mut Section, (): &(), messages: Set<M>) -> StepResult<()> {
+        section.stuttering.attribute_to_set();
         let sent = self.sent.get(section);
         let unsent = messages.iter().filter(|message| !sent.contains(message));
         let unsent: Set<M> = unsent.cloned().collect();

@@ -41,6 +41,7 @@ impl<T: MappingMacro> Binding for T {
         Resource {
             parameter,
             is_mapped: false,
+            is_variable: self.is_variable(),
             bound: recorder::boxed(self),
         }
     }
@@ -51,6 +52,7 @@ pub struct Resource<I: Data, R: Data, W: Data = R> {
     parameter: &'static str,
     /// `true` if the model gives the parameter a mapping macro.
     is_mapped: bool,
+    is_variable: bool,
     bound: Box<dyn MappingMacro<Index = I, Read = R, Write = W>>,
 }
 
@@ -89,6 +91,7 @@ impl<I: Data, R: Data, W: Data> Resource<I, R, W> {
     /// Returns the errors of [`MappingMacro::read`], or [`Abort::Conflict`] if a concurrent commit has invalidated a
     /// read.
     pub fn read(&mut self, section: &mut Section, index: &I) -> StepResult<R> {
+        section.stuttering.count_access(self.is_variable);
         let value = self.bound.read(section, index);
         section.check_consistent()?;
         if let (Err(Abort::Retry), Some(recorder)) = (&value, section.recorder()) {
@@ -104,7 +107,7 @@ impl<I: Data, R: Data, W: Data> Resource<I, R, W> {
                 false,
                 index,
                 &value,
-                !self.is_mapped && self.bound.is_variable(),
+                !self.is_mapped && self.is_variable,
             );
         }
         if section.observed.is_some() {
@@ -130,12 +133,14 @@ impl<I: Data, R: Data, W: Data> Resource<I, R, W> {
                 true,
                 index,
                 &value,
-                !self.is_mapped && self.bound.is_variable(),
+                !self.is_mapped && self.is_variable,
             );
         }
         if section.observed.is_some() {
             self.observe(section, true, index, &value);
         }
+
+        section.stuttering.count_access(self.is_variable);
         self.bound
             .write(section, index, value)
             .inspect_err(|_| section.blame(|| Obstacle::Write(self.name(index))))
@@ -162,11 +167,7 @@ impl<I: Data, R: Data, W: Data> Resource<I, R, W> {
     /// Adds an access to those that the host observes.
     #[cold]
     fn observe(&self, section: &mut Section, is_write: bool, index: &I, value: &impl Data) {
-        if let Some(accesses) = section
-            .observed
-            .as_mut()
-            .filter(|_| !self.bound.is_variable())
-        {
+        if let Some(accesses) = section.observed.as_mut().filter(|_| !self.is_variable) {
             let parameter = self.parameter.into();
             let index = index.to_value();
             let value = Some(value.to_value());

@@ -37,6 +37,8 @@ pub enum Obstacle {
     /// Code that gives no reason, such as a resource that refuses to commit.
     #[default]
     Other,
+    /// The end of a path that changes nothing, in a process that uses a `MessageSet`.
+    NoEffect,
 }
 
 impl fmt::Display for BlockedPath {
@@ -48,6 +50,7 @@ impl fmt::Display for BlockedPath {
             Obstacle::Read(resource) => write!(f, "waits to read `{resource}`")?,
             Obstacle::Write(resource) => write!(f, "waits to write `{resource}`")?,
             Obstacle::EmptySet => f.write_str("`with` chooses from an empty set")?,
+            Obstacle::NoEffect => f.write_str("the step would change nothing")?,
             Obstacle::Other => f.write_str("waits for a resource")?,
         }
 

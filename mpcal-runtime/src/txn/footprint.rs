@@ -315,6 +315,12 @@ impl Footprint {
         self.order.is_empty()
     }
 
+    /// Returns `true` if the critical section has staged no change, and only a new version can invalidate its reads.
+    pub(crate) fn is_read_only(&self) -> bool {
+        let mut entries = self.order.iter().map(|at| &self.entries[*at]);
+        entries.all(|entry| entry.only_read().is_some())
+    }
+
     /// Returns the write-ahead log positions that must be flushed before any data that the critical section has read
     /// may be sent out of the node. A crash could otherwise undo data that another node has seen.
     ///

@@ -20,6 +20,7 @@ use crate::txn::choice::{Chooser, LabelKey};
 use crate::txn::explanation::{Explanation, Obstacle};
 use crate::txn::footprint::Footprint;
 use crate::txn::ready_set::ReadySets;
+use crate::txn::stuttering::Stuttering;
 use crate::txn::wait_list::WatchSet;
 use crate::value::{Data, Value};
 use crate::wal::{DeferredNotify, FlushBarrier};
@@ -73,6 +74,7 @@ pub struct Section {
     pub(crate) queue_order: queue_order::QueueOrder,
     /// The reasons why the paths of the current step are blocked, if a probe has asked for them.
     pub(crate) explanation: Option<Box<Explanation>>,
+    pub(crate) stuttering: Stuttering,
 }
 
 /// Returns the sender id of the process whose id prints as `id`. Logs store the result, which is never 0.
@@ -99,6 +101,7 @@ impl Section {
             observed: None,
             queue_order: Default::default(),
             explanation: None,
+            stuttering: Stuttering::default(),
         }
     }
 
@@ -325,6 +328,22 @@ impl Section {
         self.footprint.is_empty()
     }
 
+    /// Returns `true` if the attempt is a [stuttering step](Stuttering), provided that the local state is unchanged.
+    #[inline]
+    pub(crate) fn may_stutter(&self) -> bool {
+        self.stuttering.may_skip()
+            && self.prints.is_empty()
+            && self.on_commit.is_empty()
+            && self.footprint.is_read_only()
+    }
+
+    /// Gives up an attempt that changes nothing, as if it were blocked.
+    pub(crate) fn skip_stuttering(&mut self) -> StepResult<()> {
+        self.stuttering.is_skipped = true;
+        self.blame(|| Obstacle::NoEffect);
+        Err(Abort::Retry)
+    }
+
     /// Records the attempt at `label` in the step log if it sends a synchronous message, which its receiver can see
     /// before the commit.
     #[inline]
@@ -346,7 +365,9 @@ impl Section {
     /// Records in the step log that the attempt at `label` was blocked.
     pub(crate) fn record_blocked(&mut self, label: &'static str) {
         self.withdraw_from_log();
-        if let Some(recorder) = &mut self.recorder {
+
+        // The model can take a skipped step, so trace validation would reject the claim that it is blocked.
+        if let (false, Some(recorder)) = (self.stuttering.is_skipped, &mut self.recorder) {
             recorder.log_blocked(&self.process, label);
         }
     }

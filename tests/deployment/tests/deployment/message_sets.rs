@@ -11,6 +11,10 @@ use tokio::sync::mpsc::unbounded_channel;
 
 use crate::simulation::interpreted;
 
+mod answers {
+    mpcal_runtime::include_model!("answers");
+}
+
 mod poll {
     mpcal_runtime::include_model!("poll");
 }
@@ -36,7 +40,7 @@ fn assert_all_finish(
     nodes: &[Node],
     (late, start): (Node, Duration),
     heckle_count: i64,
-    fault: Option<Fault>,
+    faults: &[Fault],
 ) {
     let deployment = poll::deployment().constants(constants(heckle_count));
     let mut cluster = deployment.loopback(7000).unwrap();
@@ -73,8 +77,8 @@ fn assert_all_finish(
         during: Duration::ZERO,
         ..Faults::none()
     });
-    if let Some(fault) = fault {
-        simulation.fault(SECOND, fault);
+    for (fault, seconds) in faults.iter().zip([1, 4]) {
+        simulation.fault(seconds * SECOND, fault.clone());
     }
 
     let run = simulation.run(|world| async move {
@@ -89,12 +93,12 @@ fn assert_all_finish(
 
 #[test]
 fn a_late_reader_gets_the_messages_of_finished_processes() {
-    assert_all_finish(SEPARATE, (CHAIR, 5 * SECOND), 1, None);
+    assert_all_finish(SEPARATE, (CHAIR, 5 * SECOND), 1, &[]);
 }
 
 #[test]
 fn a_late_sender_neither_blocks_nor_waits_for_finished_readers() {
-    assert_all_finish(SEPARATE, (HECKLER, 5 * SECOND), 3_000, None);
+    assert_all_finish(SEPARATE, (HECKLER, 5 * SECOND), 3_000, &[]);
 }
 
 #[test]
@@ -103,7 +107,7 @@ fn the_processes_of_one_node_deliver_their_messages_before_their_peer_exits() {
 
     // Each process reconnects on its own, so the order of their messages depends on the time of the start.
     for tenths in 10..40 {
-        assert_all_finish(&nodes, (SECOND_VOTER, tenths * SECOND / 10), 1, None);
+        assert_all_finish(&nodes, (SECOND_VOTER, tenths * SECOND / 10), 1, &[]);
     }
 }
 
@@ -111,7 +115,50 @@ fn the_processes_of_one_node_deliver_their_messages_before_their_peer_exits() {
 fn a_restarted_reader_gets_the_messages_again() {
     // The chair has acknowledged the first vote when it crashes.
     let kill = Fault::Kill("chair".into(), SECOND);
-    assert_all_finish(SEPARATE, (SECOND_VOTER, 5 * SECOND), 1, Some(kill));
+    assert_all_finish(SEPARATE, (SECOND_VOTER, 5 * SECOND), 1, &[kill]);
+}
+
+#[test]
+fn a_restarted_sender_helps_a_reader_that_restarts_later() {
+    // The first voter has forgotten that the chair has run before.
+    let kills = ["voter-1", "chair"].map(|node| Fault::Kill(node.into(), SECOND));
+    assert_all_finish(SEPARATE, (SECOND_VOTER, 8 * SECOND), 1, &kills);
+}
+
+#[test]
+fn a_process_that_can_only_repeat_its_answers_sleeps() {
+    let deployment = answers::deployment();
+    let cluster = deployment.loopback(7000).unwrap();
+    let mut simulation = Simulation::new(1);
+    simulation.deploy_except(&deployment, &cluster, &["responder"]);
+    simulation.faults(Faults {
+        during: Duration::ZERO,
+        ..Faults::none()
+    });
+
+    let (sender, mut reports) = unbounded_channel();
+    simulation.node("responder", move || {
+        let deployment = deployment.clone();
+        let cluster = cluster.clone();
+        let sender = sender.clone();
+        async move {
+            let mut node = deployment.start(&cluster, "responder").await?;
+            sleep(5 * SECOND).await;
+            _ = sender.send(node.status().await);
+            node.run_until(pending()).await.map(drop)
+        }
+    });
+
+    let model = interpreted(include_str!("../../models/answers.tla"), "");
+    let progress = ProgressCheck::new(&mut simulation, &model);
+    let run = simulation.run(|world| async move {
+        progress.check(&world, 5 * SECOND).await?;
+        Ok::<_, Failure>(reports.recv().await)
+    });
+
+    let status = run.outcome.unwrap().unwrap()[0].to_string();
+    let reason = "the step would change nothing after reading msgs = {1, 2, 3, 11, 12, 13}";
+    assert!(status.ends_with(reason), "{status}");
 }
 
 fn model(entries: &str) -> Interpreted {
