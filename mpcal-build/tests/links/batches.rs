@@ -105,11 +105,13 @@ fn explains(macros: [&str; 2], received: &[i64]) -> bool {
     let batch = Value::Seq((1..=100).map(Value::Int).collect());
     let reads = (1..).zip(received);
     let reads = reads.map(|(time, message)| step("take", time, "net", Value::Int(*message)));
-    let mut recording = Recording::default();
-    recording.processes = vec![
-        log("Sender", 1, vec![step("send", 0, "batch", batch)]),
-        log("Receiver", 2, reads.collect()),
-    ];
+    let recording = Recording {
+        processes: vec![
+            log("Sender", 1, vec![step("send", 0, "batch", batch)]),
+            log("Receiver", 2, reads.collect()),
+        ],
+        refusals: Vec::new(),
+    };
 
     // The limit leaves no room for trying the subsequences of the batch.
     let options = ValidationOptions {
