@@ -460,17 +460,19 @@ impl Machine {
     /// Evaluates `one = other` where `one` is a variable's next value. A model's variable may change its kind, so values
     /// of different kinds are unequal. TLC would fail, as soon as a property tries an action that the step did not take.
     pub(crate) fn equal_in_step(&mut self, one: ValueId, other: ValueId) -> Eval<bool> {
-        let are_explicit = !one.is_lazy() && !other.is_lazy();
-        let parts =
-            (are_explicit && one != other).then(|| self.store.incomparable_parts(one, other));
-        if parts
-            .flatten()
-            .is_some_and(|(a, b)| !self.are_distinct(a, b))
-        {
-            self.notice(Difference::ChangedKind);
-            return Ok(false);
+        let error = match self.catch(|m| m.equal(one, other))? {
+            Ok(is_equal) => return Ok(is_equal),
+            Err(error) => error,
+        };
+
+        // Any other failure, such as that of a lazy part, stands.
+        let one = self.force(one)?;
+        let other = self.force(other)?;
+        if one.is_lazy() || other.is_lazy() || self.store.incomparable_parts(one, other).is_none() {
+            return Err(self.raise(error));
         }
-        self.equal(one, other)
+        self.notice(Difference::ChangedKind);
+        Ok(false)
     }
 
     fn equal_compound(&mut self, one: ValueId, other: ValueId) -> Eval<bool> {

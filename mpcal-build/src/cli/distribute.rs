@@ -30,7 +30,6 @@ impl Request<'_> {
     pub(super) fn convert(&self, path: &Path) -> Result<(), Exit> {
         let Self { config, format, .. } = *self;
         let unreadable = |error| report::file_error(format, &error);
-        let root = config.source(path).map_err(unreadable)?;
         let configuration = config.configuration_of(path).map_err(unreadable)?;
 
         // The file may be a wrapper, in which case the compilation finds the module with the algorithm.
@@ -45,9 +44,10 @@ impl Request<'_> {
         }
         let algorithm_path = PathBuf::from(&found.sources().model().path);
         let sources = Sources::new(config.source(&algorithm_path).map_err(unreadable)?);
+        let modules: Vec<_> = found.sources().files().skip(1).collect();
         let original = Original {
             algorithm: sources.model(),
-            wrapper: Some(&root).filter(|root| root.path != sources.model().path),
+            modules: &modules,
             configuration: configuration.as_ref(),
         };
 

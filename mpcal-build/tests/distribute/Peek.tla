@@ -19,9 +19,11 @@ Nodes == 0..2
           return;
   }
 
-  fair process (asker \in Clients) { go: asked := asked \cup {self}; call ask(self); }
+  \* The variable `note` changes its kind, which the refinement check must tolerate.
+  fair process (asker \in Clients) variable note = "none"; {
+    go: asked := asked \cup {self}; note := [sent |-> TRUE]; call ask(self);
+  }
 
-  \* The variable `last` changes its kind, which the refinement check must tolerate.
   fair process (server = 0) variables left = 2, peer = 1, last = "none"; {
     pick: while (left > 0) {
       with (client \in {c \in Clients : wire[c][self] # <<>>}) { peer := client; };

@@ -148,9 +148,16 @@ fn a_wrapper_gives_the_model_its_constants() {
     let extending = "---- MODULE MC ----\nEXTENDS Relay\nSize == 1 + 2\n====";
     let instantiating =
         "---- MODULE MC ----\nVARIABLES inbox, seen, pc, got\nN == 3\nINSTANCE Relay\n====";
-    for (wrapper, entries) in [(extending, "CONSTANT N <- Size"), (instantiating, "")] {
+    let indirect = "---- MODULE MC ----\nEXTENDS Relay, Sizes\n====";
+    let sizes = "---- MODULE Sizes ----\nEXTENDS Relay\nSize == 3\n====";
+    for (wrapper, entries) in [
+        (indirect, "CONSTANT N <- Size"),
+        (extending, "CONSTANT N <- Size"),
+        (instantiating, ""),
+    ] {
         let project = project("Relay", RELAY);
         fs::write(project.path("MC.tla"), wrapper).unwrap();
+        fs::write(project.path("Sizes.tla"), sizes).unwrap();
         fs::write(
             project.path("MC.cfg"),
             format!("SPECIFICATION Spec {entries}"),

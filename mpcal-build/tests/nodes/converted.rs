@@ -101,7 +101,7 @@ fn chang_roberts_refines_and_runs() {
         &["1", "2", "3"],
         &[],
     );
-    let (_, steps) = run.mpcal("trace show Converted.tla steps");
+    let (_, steps) = run.mpcal("trace show steps");
     assert!(steps.contains("won"), "{steps}");
 }
 
@@ -141,31 +141,24 @@ fn two_phase_commit_refines_and_runs() {
 
 #[test]
 #[ignore = "needs PLUSCAL_EXAMPLES_CHECKOUT: cargo xtask corpus"]
-fn paxos_and_ben_or_assume_that_messages_are_seen_at_once_and_run() {
-    let cases = [
-        (
-            "Paxos/pax2.tla",
-            "",
-            "CONSTANTS M = 1 N = 3 STOP = 1 MAXB = 1",
-            &["0", "1", "2", "3"][..],
-            &[0][..],
-        ),
-        (
-            "BenOr/benor.tla",
-            "Input == <<0, 1, 1>>",
-            "CONSTANTS N = 3 F = 1 MAXROUND = 2 INPUT <- Input",
-            &["1", "2", "3"],
-            &[0, 1, 2],
-        ),
-    ];
-    for (path, definitions, entries, processes, finishing) in cases {
-        let mut run = Run::new();
-        let path = checkout("PLUSCAL_EXAMPLES_CHECKOUT").join(path);
-        let (code, verdict) = refine(&run, &path, definitions, entries);
-        println!("{}: {verdict}", path.display());
-        assert!(code == Some(0) || verdict.contains("EveryMessageIsSeenAtOnce is violated"));
-        assert_runs(&mut run, "", processes, finishing);
-    }
+fn paxos_with_one_leader_refines_and_runs() {
+    let path = checkout("PLUSCAL_EXAMPLES_CHECKOUT").join("Paxos/pax2.tla");
+    let constants = "CONSTANTS M = 1 N = 3 STOP = 1 MAXB = 1";
+    assert_refines_and_runs(&path, constants, &["0", "1", "2", "3"], &[0]);
+}
+
+#[test]
+#[ignore = "needs PLUSCAL_EXAMPLES_CHECKOUT: cargo xtask corpus"]
+fn ben_or_assumes_that_messages_are_seen_at_once_and_runs() {
+    let path = checkout("PLUSCAL_EXAMPLES_CHECKOUT").join("BenOr/benor.tla");
+    let constants = "CONSTANTS N = 3 F = 1 MAXROUND = 2 INPUT <- Input";
+    let mut run = Run::new();
+    let (_, verdict) = refine(&run, &path, "Input == <<0, 1, 1>>", constants);
+    assert!(
+        verdict.contains("EveryMessageIsSeenAtOnce is violated"),
+        "{verdict}"
+    );
+    assert_runs(&mut run, "", &["1", "2", "3"], &[0, 1, 2]);
 }
 
 #[test]

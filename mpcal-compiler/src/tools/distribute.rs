@@ -51,8 +51,9 @@ const STALE_READS_IN_REFINEMENT: usize = 2;
 pub struct Original<'s> {
     /// The module with the algorithm.
     pub algorithm: &'s Source,
-    /// A module such as `MC.tla`, which extends or instantiates it.
-    pub wrapper: Option<&'s Source>,
+    /// The other modules of the specification. The model takes over the definitions of each wrapper among them, such as
+    /// `MC.tla`, which extends or instantiates the algorithm's module.
+    pub modules: &'s [&'s Source],
     /// The configuration of the wrapper, or else of the algorithm.
     pub configuration: Option<&'s Source>,
 }
@@ -127,16 +128,8 @@ struct Conversion<'c> {
 
 impl Conversion<'_> {
     fn run(&mut self, files: Original<'_>, name: Option<&str>) -> Option<Distribution> {
-        let file_name = files.algorithm.file_name();
-        let stem = file_name.strip_suffix(".tla").unwrap_or(file_name);
-        let wrapper = files
-            .wrapper
-            .map(|it| Wrapper::read(it, self.original, stem))
-            .transpose();
-        let wrapper = wrapper
-            .map_err(|error| self.out.push(*error))
-            .ok()?
-            .unwrap_or_default();
+        let stem = module::file_stem(files.algorithm);
+        let wrapper = Wrapper::read(&module::wrappers(files.modules, stem), self.original, stem);
         let tests = self.report()?;
         let block = module::with_block(files.algorithm, self.out)?;
 

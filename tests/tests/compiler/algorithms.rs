@@ -250,6 +250,32 @@ const NOT_RUST: [(&str, (&str, &str)); 11] = [
     ),
 ];
 
+/// SANY accepts the modules of `convert --distribute`, and TLC reaches the verdicts that the originals expect of `verify`.
+#[test]
+#[cfg_attr(not(tlc), ignore = "needs TLA2TOOLS_JAR and Java")]
+fn tlc_confirms_the_refinement_checks() {
+    let originals = Path::new(env!("CARGO_MANIFEST_DIR")).join("../mpcal-build/tests/distribute");
+    for name in ["Addressed", "Copies", "Quorum", "Token", "TwoSenders"] {
+        let file = format!("{name}.tla");
+        let text = fs::read_to_string(originals.join(&file)).expect("the original can be read");
+        let directory = tempfile::tempdir().expect("a directory can be made");
+        fs::write(directory.path().join(&file), &text).expect("a file can be written");
+
+        let (is_converted, report) = mpcal(directory.path(), &["convert", "--distribute", &file]);
+        assert!(is_converted, "{report}");
+
+        let (refines, verdict) =
+            mpcal(directory.path(), &["tlc", &format!("{name}Refinement.tla")]);
+        match text
+            .lines()
+            .find_map(|line| line.strip_prefix("\\* assumes: "))
+        {
+            Some(property) => assert!(!refines && verdict.contains(property), "{verdict}"),
+            None => assert!(refines, "{verdict}"),
+        }
+    }
+}
+
 /// Every valid algorithm parses, and at least 90 % compile to Rust without annotations. No translation in
 /// tlaplus/Examples is reported as stale.
 #[test]

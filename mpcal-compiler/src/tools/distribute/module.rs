@@ -4,7 +4,7 @@ use super::accesses::children;
 use super::algorithm::{Algorithm, FreshNames};
 use super::edits::{Edits, Text};
 use super::node::{Node, Resolver, Scope};
-use crate::base::diagnostic::{Diagnostic, Diagnostics};
+use crate::base::diagnostic::Diagnostics;
 use crate::base::source::{Source, Span};
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{Expr, ExprKind, Module, Unit};
@@ -23,46 +23,44 @@ pub(super) struct Wrapper {
 }
 
 impl Wrapper {
-    /// Reads a module that extends or instantiates the module of `algorithm`, whose file has the name `stem`.
-    pub(super) fn read(
-        source: &Source,
-        algorithm: &Algorithm,
-        stem: &str,
-    ) -> Result<Self, Box<Diagnostic>> {
-        let module = parse_module(source, &mut Diagnostics::default());
-        let others = module.extends.iter().filter(|name| name.text != stem);
-        let extends: Vec<_> = others.map(|name| name.text.to_string()).collect();
+    /// Reads `wrappers`, each of which extends an earlier one, or extends or instantiates the module of `algorithm`. That
+    /// module's file has the name `stem`.
+    pub(super) fn read(wrappers: &[&Source], algorithm: &Algorithm, stem: &str) -> Self {
+        let mut all = Self::default();
+        let mut merged = vec![stem];
+        for source in wrappers {
+            let module = parse_module(source, &mut Diagnostics::default());
+            let others = module
+                .extends
+                .iter()
+                .filter(|name| !merged.contains(&&*name.text));
+            all.extends.extend(others.map(|name| name.text.to_string()));
 
-        if let Some(last) = module
-            .extends
-            .last()
-            .filter(|_| extends.len() < module.extends.len())
-        {
-            let end = module_end(&tokens_of(source)).unwrap_or(source.end().end);
-            let rest =
-                &source.text[source.range(last.span).end..source.range(Span::empty_at(end)).start];
-            return Ok(Self {
-                extends,
-                definitions: rest.trim().replace("\r\n", "\n"),
-                overrides: Vec::new(),
-            });
+            let is_extension = module
+                .extends
+                .iter()
+                .any(|name| merged.contains(&&*name.text));
+            let definitions = match module.extends.last().filter(|_| is_extension) {
+                Some(last) => {
+                    let end = module_end(&tokens_of(source)).unwrap_or(source.end().end);
+                    let rest = Span {
+                        start: last.span.end,
+                        end,
+                    };
+                    source.slice(rest).trim().replace("\r\n", "\n")
+                }
+                None => {
+                    let instance = Self::of_instance(source, &module, algorithm, stem);
+                    all.overrides.extend(instance.overrides);
+                    instance.definitions
+                }
+            };
+            all.definitions = format!("{}\n\n{definitions}", all.definitions)
+                .trim()
+                .to_owned();
+            merged.push(file_stem(source));
         }
-
-        let is_model = |unit: &Unit| matches!(unit, Unit::Instance(it) if it.name.is_none() && it.module.text == stem);
-        if !module.units.iter().any(is_model) {
-            let message = format!(
-                "`{}` reaches this algorithm through another module",
-                source.file_name()
-            );
-            let error = Diagnostic::error("not-convertible", algorithm.block.name.span, message);
-            return Err(Box::new(error.help(format!(
-                "convert a module that extends `{stem}` itself, or `{stem}.tla`"
-            ))));
-        }
-        Ok(Self {
-            extends,
-            ..Self::of_instance(source, &module, algorithm, stem)
-        })
+        all
     }
 
     /// Turns the substitutions of `INSTANCE`, both implicit and explicit, into overrides.
@@ -114,6 +112,38 @@ impl Wrapper {
             extends: Vec::new(),
             definitions: definitions.join("\n\n"),
             overrides,
+        }
+    }
+}
+
+pub(super) fn file_stem(source: &Source) -> &str {
+    let name = source.file_name();
+    name.strip_suffix(".tla").unwrap_or(name)
+}
+
+/// Returns those of `modules` that extend or instantiate the module `stem`, directly or not, each after those that it uses.
+pub(super) fn wrappers<'s>(modules: &[&'s Source], stem: &str) -> Vec<&'s Source> {
+    let parse = |source: &&'s Source| (*source, parse_module(source, &mut Diagnostics::default()));
+    let mut rest: Vec<_> = modules.iter().map(parse).collect();
+
+    let mut found: Vec<&Source> = Vec::new();
+    loop {
+        let uses = |module: &Module, source: &Source| {
+            module.extends.iter().any(|it| it.text == file_stem(source))
+        };
+        let is_next = |(_, module): &(&Source, Module)| {
+            let is_model = |unit: &Unit| matches!(unit, Unit::Instance(it) if it.name.is_none() && it.module.text == stem);
+            module.extends.iter().any(|it| it.text == stem)
+                || module.units.iter().any(is_model)
+                || found.iter().any(|earlier| uses(module, earlier))
+        };
+        let waits = |module: &Module| {
+            rest.iter()
+                .any(|other| is_next(other) && uses(module, other.0))
+        };
+        match rest.iter().position(|it| is_next(it) && !waits(&it.1)) {
+            Some(position) => found.push(rest.remove(position).0),
+            None => return found,
         }
     }
 }

@@ -1,5 +1,7 @@
 //! The role of each global variable on a cluster: a process's own state, a link, a set of messages, or shared state.
 
+use std::collections::HashSet;
+
 use super::accesses::{Body, ReadKind};
 use super::addresses::Selector;
 use super::algorithm::{capitalized, single_id, Algorithm, FreshNames};
@@ -180,6 +182,7 @@ pub(super) fn assign<'b, 'a>(
         .map(|v| accesses(bodies, v.name.text))
         .collect();
     let mut roles: Vec<_> = all.iter().map(|it| local_role(it)).collect();
+    mark_partners_state(&all, &mut roles);
     mark_history(variables, &all, &mut roles);
 
     let mut obstacles = Vec::new();
@@ -224,6 +227,30 @@ fn local_role(accesses: &[Access<'_, '_>]) -> Option<Role> {
         Some(Role::Private { is_indexed: true })
     } else {
         None
+    }
+}
+
+/// Makes private each variable that is used only at indices under which the processes have other state already.
+///
+/// Two processes of one site share its state, as in `clock[SiteOf(self)]`. What one adds there for the other is no message.
+fn mark_partners_state(all: &[Vec<Access<'_, '_>>], roles: &mut [Option<Role>]) {
+    let entry = |access: &Access<'_, '_>| Some((access.process, access.first_index()?.key));
+    let private = all
+        .iter()
+        .zip(&*roles)
+        .filter(|(_, role)| matches!(role, Some(Role::Private { is_indexed: true })));
+    let own: HashSet<_> = private
+        .flat_map(|(accesses, _)| accesses)
+        .filter_map(entry)
+        .collect();
+
+    for (accesses, role) in all.iter().zip(roles).filter(|(_, role)| role.is_none()) {
+        if accesses
+            .iter()
+            .all(|access| entry(access).is_some_and(|it| it.1 == "self" || own.contains(&it)))
+        {
+            *role = Some(Role::Private { is_indexed: true });
+        }
     }
 }
 
