@@ -236,5 +236,5 @@ fn shared_variables(survey: &Survey) -> String {
             }
         }
     }
-    shared.into_iter().collect::<Vec<_>>().join(" and ")
+    shared.into_iter().collect::<Vec<_>>().join(", ")
 }

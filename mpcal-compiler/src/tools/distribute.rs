@@ -40,8 +40,8 @@ use crate::front::configuration;
 use crate::syntax::ast::Initial;
 use crate::syntax::stale_translation;
 
-/// The number of macros and operator calls that are inlined before the converter gives up.
-const MAX_INLININGS: usize = 500;
+/// The number of rounds of inlining after which the converter gives up. A round inlines one macro, or one level of calls.
+const MAX_ROUNDS: usize = 100;
 
 /// The budget of stale reads in the refinement check. It takes two to see a message before one that has caused it.
 const STALE_READS_IN_REFINEMENT: usize = 2;
@@ -318,14 +318,14 @@ impl Conversion<'_> {
 
     /// Rewrites the sends and receives, after inlining the definitions that stand in the way.
     fn with_links(&mut self, mut model: Algorithm) -> Option<(Algorithm, Roles, FreshNames)> {
-        for _ in 0..MAX_INLININGS {
+        for _ in 0..MAX_ROUNDS {
             let bodies = self.bodies(&model)?;
             let mut names = FreshNames::new(&model);
             let (roles, _) = roles::assign(&model, &bodies, &mut names);
 
             let inlined = match statements::rewrite(&model, &bodies, &roles, &names) {
                 Ok(text) => return Some((self.parse(text)?, roles, names)),
-                Err(inline) => inline.apply(&model),
+                Err(needed) => inline::apply(&model, &needed),
             };
             let text = match inlined {
                 Ok(text) => text,
@@ -343,8 +343,9 @@ impl Conversion<'_> {
             drop(bodies);
             model = self.parse(text)?;
         }
-        let message = format!("more than {MAX_INLININGS} calls of operators read messages");
-        self.refuse(&message, "read each inbox in a statement or a macro")
+        let message =
+            format!("more than {MAX_ROUNDS} macros or nested operators would have to be inlined");
+        self.refuse(&message, "name each queue in the statements that use it")
     }
 
     fn bodies<'a>(&mut self, algorithm: &'a Algorithm) -> Option<Vec<Body<'a>>> {

@@ -3,6 +3,8 @@
 //! The converter keeps the author's macros and operators where it can. It inlines one only if its calls need different
 //! edits, or if an edit would have to be made inside an operator.
 
+use std::mem::discriminant;
+
 use super::algorithm::{all_statements, as_definition, contains, Algorithm, FreshNames};
 use super::declarations::with_comments;
 use super::edits::{text, Edits, Text};
@@ -24,26 +26,32 @@ pub(super) enum Inline<'a> {
     Rename(&'a Definition, Symbol),
 }
 
-impl<'a> Inline<'a> {
-    /// Returns the text of the file after inlining, or the span of a call that cannot be inlined.
-    pub(super) fn apply(&self, algorithm: &'a Algorithm) -> Result<String, Span> {
-        let mut edits = Edits::new(algorithm);
-        match self {
-            Self::Rename(operator, bound) => {
-                let new = FreshNames::new(algorithm).bound(&[bound]);
-                for (_, span) in algorithm
-                    .references(operator.body.span)
-                    .iter()
-                    .filter(|(name, _)| name == bound)
-                {
-                    edits.replace(*span, &*new);
+/// Makes as many of the `needed` changes as are independent. Returns the text of the file, or the span of a call that
+/// cannot be inlined.
+pub(super) fn apply<'a>(algorithm: &'a Algorithm, needed: &[Inline<'a>]) -> Result<String, Span> {
+    let mut edits = Edits::new(algorithm);
+    let names = FreshNames::new(algorithm);
+    let first = &needed[0];
+    for inline in needed
+        .iter()
+        .filter(|it| discriminant(*it) == discriminant(first))
+    {
+        match inline {
+            Inline::Rename(operator, bound) => {
+                let references = algorithm.references(operator.body.span).into_iter();
+                for (_, span) in references.filter(|(name, _)| name == bound) {
+                    edits.replace(span, names.bound(&[bound]));
                 }
             }
-            Self::Macro(inlined) => inline_macro(algorithm, inlined, &mut edits),
-            Self::Call(call) => inline_call(algorithm, call, &mut edits).ok_or(call.expr.span)?,
+            Inline::Call(call) => inline_call(algorithm, call, &mut edits).ok_or(call.expr.span)?,
+            Inline::Macro(inlined) => {
+                // One macro may call another, so each needs a round of its own.
+                inline_macro(algorithm, inlined, &mut edits);
+                break;
+            }
         }
-        Ok(edits.apply())
     }
+    Ok(edits.apply())
 }
 
 /// Returns the names that quantifiers, constructors and `LET` bind anywhere in `expr`.

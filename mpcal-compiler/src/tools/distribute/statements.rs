@@ -29,13 +29,14 @@ struct Rewrite {
     parts: Vec<(Span, Text)>,
 }
 
-/// Returns the rewritten file, or a definition that must be inlined first.
+/// Returns the rewritten file, or the changes to definitions that must come first.
 pub(super) fn rewrite<'a>(
     algorithm: &'a Algorithm,
     bodies: &[Body<'a>],
     roles: &Roles,
     names: &FreshNames,
-) -> Result<String, Inline<'a>> {
+) -> Result<String, Vec<Inline<'a>>> {
+    let mut needed = Vec::new();
     let mut rewrites: HashMap<Span, Rewrite> = HashMap::new();
     for body in bodies {
         for statement in body.all() {
@@ -49,7 +50,13 @@ pub(super) fn rewrite<'a>(
                 names,
                 statement,
             };
-            let rewrite = rewriter.rewrite()?;
+            let rewrite = match rewriter.rewrite() {
+                Ok(rewrite) => rewrite,
+                Err(inline) => {
+                    needed.push(inline);
+                    continue;
+                }
+            };
 
             // In P-syntax, a block can have the span of its only statement.
             if matches!(statement.syntax.kind, StmtKind::Block(_)) {
@@ -57,12 +64,16 @@ pub(super) fn rewrite<'a>(
             }
             match (rewrites.get(&statement.syntax.span), statement.within) {
                 (Some(earlier), Some(within)) if *earlier != rewrite => {
-                    return Err(Inline::Macro(within))
+                    needed.push(Inline::Macro(within))
                 }
                 (Some(earlier), None) if *earlier != Rewrite::default() => {}
                 _ => drop(rewrites.insert(statement.syntax.span, rewrite)),
             }
         }
+    }
+
+    if !needed.is_empty() {
+        return Err(needed);
     }
 
     let mut edits = Edits::new(algorithm);
@@ -121,9 +132,10 @@ impl<'r, 'a> Rewriter<'r, 'a> {
             let must_inline = match self.roles.of(read.place.variable) {
                 Some(Role::Private { is_indexed: true }) => is_argument,
                 Some(Role::Link(link)) => {
-                    let keeps_indices =
-                        !link.is_buffer_per_process && !(is_argument && link.depth() > 0);
-                    link.collection == Collection::Queue || !keeps_indices
+                    let passes_whole = is_argument && link.depth() > 0;
+                    link.collection == Collection::Queue
+                        || link.is_buffer_per_process
+                        || passes_whole
                 }
                 _ => false,
             };
