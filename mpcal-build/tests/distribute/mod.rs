@@ -171,6 +171,20 @@ fn a_wrapper_gives_the_model_its_constants() {
 }
 
 #[test]
+fn process_ids_get_the_value_of_a_variable_that_never_changes() {
+    let algorithm = "variable ids = 1..2; process (p \\in ids) { l: skip; }";
+    let module = format!(
+        "---- MODULE m ----\nEXTENDS Naturals\n(* --algorithm m {{ {algorithm} }} *)\n===="
+    );
+    let project = Project::new(&[("m.tla", &module)]);
+    project.expect(
+        "convert --distribute --stdout m.tla",
+        0,
+        "(p \\in (1..2)) == instance",
+    );
+}
+
+#[test]
 fn an_algorithm_that_archetypes_cannot_express_is_refused() {
     let cases = [
         (

@@ -222,7 +222,7 @@ impl Conversion<'_> {
 
         let bodies = self.bodies(original)?;
         let (roles, obstacles) = roles::assign(original, &bodies, &mut FreshNames::new(original));
-        report::foreign_locals(&bodies, self.out);
+        report::foreign_locals(original, &bodies, self.out);
         report::function_sizes(original, self.out);
         report::random_values(original, &roles, self.out);
         for obstacle in &obstacles {

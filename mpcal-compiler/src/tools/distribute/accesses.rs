@@ -12,7 +12,7 @@ use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{
     Argument, AssignmentTarget, Binding, Expr, ExprKind, Initial, Macro, Name, PathSegment,
-    Procedure, Process, Quantifier, Stmt, StmtKind, WithBinding,
+    Procedure, Process, Quantifier, Stmt, StmtKind, Unit, WithBinding,
 };
 use crate::syntax::label::inner;
 
@@ -25,7 +25,7 @@ pub(super) struct Body<'a> {
     /// The reads in the initial values of the local variables.
     pub(super) initial_reads: Vec<Read<'a>>,
     pub(super) statements: Vec<Statement<'a>>,
-    /// The reads of `pc`, and of the local variables of other declarations.
+    /// The reads of `pc` and of the local variables of other declarations, and the uses of an `INSTANCE` in `define`.
     pub(super) foreign_reads: Vec<(Symbol, Span)>,
 }
 
@@ -43,6 +43,8 @@ pub(super) struct Statement<'a> {
     pub(super) assigned: Vec<Symbol>,
     /// The bindings of a `with` that hold a whole updated variable, each with that variable.
     pub(super) aliases: Vec<(&'a WithBinding, Symbol)>,
+    /// The bindings of a `with` that only abbreviate a part of a variable, each with that variable.
+    pub(super) abbreviations: Vec<(&'a WithBinding, Symbol)>,
     /// The nested statements, or those of the called macro or procedure.
     pub(super) children: Vec<Statement<'a>>,
 }
@@ -229,6 +231,24 @@ pub(super) fn empty_collection<'a>(resolver: Resolver<'a>, node: &Node<'a>) -> O
     }
 }
 
+/// Returns `true` if `with` assigns an update of `name` to `variable`, and uses `name` no later. The name can then be
+/// replaced with the part of the variable that it stands for.
+fn is_abbreviation(algorithm: &Algorithm, with: &Stmt, name: Symbol, variable: Symbol) -> bool {
+    let statements = all_statements([with]);
+    let assigns = |statement: &&&Stmt| matches!(&statement.kind, StmtKind::Assign(list) if list.iter().any(|(target, _)| target.name.text == variable));
+    let Some(first) = statements.iter().filter(assigns).map(|it| it.span).min() else {
+        return false;
+    };
+
+    // A macro could assign the variable earlier, or use the name.
+    let has_macro = statements
+        .iter()
+        .any(|it| matches!(it.kind, StmtKind::Macro(..)));
+    let mut references = algorithm.references(with.span).into_iter();
+    let last_use = references.rfind(|(found, _)| *found == name);
+    !has_macro && last_use.is_some_and(|(_, span)| contains(first, span))
+}
+
 /// Returns `true` unless a recursive call may give the parameter at `position` another value.
 fn is_passed_on(algorithm: &Algorithm, procedure: &Procedure, position: usize) -> bool {
     let name = procedure.name.text;
@@ -304,6 +324,7 @@ impl<'a> Walk<'a> {
             updates: Vec::new(),
             assigned: Vec::new(),
             aliases: Vec::new(),
+            abbreviations: Vec::new(),
             children: Vec::new(),
         };
 
@@ -349,7 +370,7 @@ impl<'a> Walk<'a> {
             | StmtKind::Assert(expr)
             | StmtKind::Yield(expr) => self.expr(&scope.node(expr)),
             StmtKind::With(bindings, _) => {
-                let bind = |scope, binding| self.binding(binding, &scope, &mut statement.aliases);
+                let bind = |scope, binding| self.binding(binding, &scope, statement);
                 return bindings.iter().fold(scope.clone(), bind);
             }
             StmtKind::Call(_, arguments) => {
@@ -506,15 +527,26 @@ impl<'a> Walk<'a> {
         &mut self,
         binding: &'a WithBinding,
         scope: &Scope<'a>,
-        aliases: &mut Vec<(&'a WithBinding, Symbol)>,
+        statement: &mut Statement<'a>,
     ) -> Scope<'a> {
         let name = binding.name.text;
         match &binding.initial {
             Initial::Value(value) => {
                 let value = scope.node(value);
                 if let Some(variable) = updated_variable(self.resolver, &value) {
-                    aliases.push((binding, variable));
+                    statement.aliases.push((binding, variable));
                     return scope.with(name, Meaning::Substituted(value));
+                }
+                if let Some(place) = self.resolver.place(&value) {
+                    if is_abbreviation(
+                        self.resolver.algorithm,
+                        statement.syntax,
+                        name,
+                        place.variable,
+                    ) {
+                        statement.abbreviations.push((binding, place.variable));
+                        return scope.with(name, Meaning::Substituted(value));
+                    }
                 }
                 self.expr(&value);
                 scope.with(name, Meaning::Value(value))
@@ -649,6 +681,20 @@ impl<'a> Walk<'a> {
     }
 
     fn note_foreign_read(&mut self, node: &Node<'a>) {
+        if let ExprKind::Qualified(parts) = &node.expr.kind {
+            let name = parts[0].0.text;
+            let is_instance = |unit: &Unit| matches!(unit, Unit::Instance(it) if it.name.as_ref().is_some_and(|it| it.text == name));
+            let is_stateful = self
+                .resolver
+                .algorithm
+                .block
+                .definitions
+                .iter()
+                .any(is_instance);
+            self.foreign_reads
+                .extend(is_stateful.then_some((name, node.expr.span)));
+        }
+
         let ExprKind::Name(name) = node.expr.kind else {
             return;
         };

@@ -200,10 +200,36 @@ impl Algorithm {
     /// Returns the set of a declaration's process ids, as text.
     pub(super) fn ids(&self, process: &Process) -> String {
         match &process.selves {
-            Initial::Element(set) => self.operand(set),
-            Initial::Value(id) => format!("{{{}}}", self.one_line(id.span)),
+            Initial::Element(set) if self.is_atomic(set) => self.without_variables(set.span),
+            Initial::Element(set) => format!("({})", self.without_variables(set.span)),
+            Initial::Value(id) => format!("{{{}}}", self.without_variables(id.span)),
             Initial::None => "{}".to_owned(),
         }
+    }
+
+    /// Returns the text of `span` on one line, with its value in place of each global variable that never changes. The ids
+    /// of an instance cannot depend on a variable.
+    pub(super) fn without_variables(&self, span: Span) -> String {
+        let references = self.references(span);
+        self.one_line_with(span, |token| {
+            let (name, _) = references.iter().find(|(_, at)| *at == token)?;
+            let variable = self
+                .global(*name)
+                .filter(|it| it.name.span < span && !self.assigned.contains(name))?;
+            let Initial::Value(value) = &variable.initial else {
+                return None;
+            };
+
+            // Only earlier variables are replaced, so a declaration that mentions itself ends the recursion.
+            let text = Some(value.span)
+                .filter(|it| *it != span)
+                .map(|it| self.without_variables(it))?;
+            Some(if self.is_atomic(value) {
+                text
+            } else {
+                format!("({text})")
+            })
+        })
     }
 
     /// Returns the text of `span` on one line and without comments, unless it has a bulleted list.

@@ -192,7 +192,7 @@ fn instantiate(
         .collect();
     let header = format!(
         "{} == instance {archetype}",
-        algorithm.one_line(process.span)
+        algorithm.without_variables(process.span)
     );
     let mut instance = call(&header, &arguments, column);
 

@@ -5,13 +5,15 @@
 
 use std::mem::discriminant;
 
-use super::algorithm::{all_statements, as_definition, contains, Algorithm, FreshNames};
+use super::algorithm::{
+    all_statements, as_definition, contains, initializer, Algorithm, FreshNames,
+};
 use super::declarations::with_comments;
 use super::edits::{text, Edits, Text};
 use super::node::{Meaning, Node, Place, Resolver, Segment};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::syntax::ast::{Definition, Expr, ExprKind, Macro, StmtKind};
+use crate::syntax::ast::{Definition, Expr, ExprKind, Macro, Stmt, StmtKind, WithBinding};
 use crate::syntax::expand::walk;
 use crate::syntax::label::bodies;
 use crate::syntax::lex::TokenKind;
@@ -22,6 +24,8 @@ pub(super) enum Inline<'a> {
     Macro(&'a Macro),
     /// The inlining of one call of an operator.
     Call(Node<'a>),
+    /// The replacement of a name that a `with` statement binds with its value.
+    Abbreviation(&'a Stmt, &'a WithBinding),
     /// The renaming of a name that an operator binds, which would capture another once the operator is inlined.
     Rename(&'a Definition, Symbol),
 }
@@ -44,6 +48,24 @@ pub(super) fn apply<'a>(algorithm: &'a Algorithm, needed: &[Inline<'a>]) -> Resu
                 }
             }
             Inline::Call(call) => inline_call(algorithm, call, &mut edits).ok_or(call.expr.span)?,
+            Inline::Abbreviation(with, binding) => {
+                let value = initializer(&binding.initial).map_or(binding.name.span, |it| it.span);
+                let uses = algorithm
+                    .references(Span {
+                        start: value.end,
+                        ..with.span
+                    })
+                    .into_iter();
+                for (_, span) in uses.filter(|(name, _)| *name == binding.name.text) {
+                    edits.replace(span, algorithm.one_line(value));
+                }
+                for span in removed_bindings(with, |it| it.name.span == binding.name.span) {
+                    edits.replace(span, "");
+                }
+
+                // The value of one binding may mention another.
+                break;
+            }
             Inline::Macro(inlined) => {
                 // One macro may call another, so each needs a round of its own.
                 inline_macro(algorithm, inlined, &mut edits);
@@ -52,6 +74,43 @@ pub(super) fn apply<'a>(algorithm: &'a Algorithm, needed: &[Inline<'a>]) -> Resu
         }
     }
     Ok(edits.apply())
+}
+
+/// Returns the spans whose removal takes the bindings that satisfy `is_removed` out of a `with` statement.
+pub(super) fn removed_bindings(
+    with: &Stmt,
+    is_removed: impl Fn(&WithBinding) -> bool,
+) -> Vec<Span> {
+    let StmtKind::With(bindings, body) = &with.kind else {
+        return Vec::new();
+    };
+    let Some(first_kept) = bindings.iter().position(|it| !is_removed(it)) else {
+        return vec![Span {
+            end: body.span.start,
+            ..with.span
+        }];
+    };
+
+    let end = |binding: &WithBinding| {
+        initializer(&binding.initial)
+            .map_or(binding.name.span, |it| it.span)
+            .end
+    };
+    let removed = bindings.iter().enumerate().filter(|(_, it)| is_removed(it));
+    let spans = removed.map(|(position, binding)| {
+        if position < first_kept {
+            Span {
+                start: binding.name.span.start,
+                end: bindings[position + 1].name.span.start,
+            }
+        } else {
+            Span {
+                start: end(&bindings[position - 1]),
+                end: end(binding),
+            }
+        }
+    });
+    spans.collect()
 }
 
 /// Returns the names that quantifiers, constructors and `LET` bind anywhere in `expr`.

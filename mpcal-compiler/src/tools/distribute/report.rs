@@ -63,9 +63,19 @@ pub(super) fn summary(model: &Algorithm, roles: &Roles) -> Vec<String> {
     roles.variables.iter().map(describe).collect()
 }
 
-/// Reports each read of another process's local variable or label, for which an archetype has no syntax.
-pub(super) fn foreign_locals(bodies: &[Body<'_>], out: &mut Diagnostics) {
+/// Reports each read of another process's local variable or label, for which an archetype has no syntax, and each call
+/// whose reads are hidden in another module.
+pub(super) fn foreign_locals(algorithm: &Algorithm, bodies: &[Body<'_>], out: &mut Diagnostics) {
     for (name, span) in bodies.iter().flat_map(|body| &body.foreign_reads) {
+        if algorithm.slice(*span).contains('!') {
+            out.push(
+                Diagnostic::error("not-convertible", *span, format!("a process calls an operator of the instance `{name}`"))
+                    .because("the converter cannot see which variables it reads")
+                    .help("copy the operator into `define`, or move the `INSTANCE` in front of the algorithm if it needs no variable"),
+            );
+            continue;
+        }
+
         let subject = if *name == "pc" {
             "the labels of the processes"
         } else {

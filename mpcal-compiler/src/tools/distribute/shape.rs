@@ -2,7 +2,9 @@
 
 use super::accesses::empty_collection;
 use super::algorithm::Algorithm;
+use super::inline::spelled;
 use super::node::{Meaning, Node, Resolver, Scope};
+use crate::base::operators::Op;
 use crate::syntax::ast::{Binding, ExprKind, Initial, Variable};
 
 /// The most levels of indices that become the index of a link.
@@ -15,9 +17,9 @@ pub(super) struct Shape {
     pub(super) is_empty: bool,
 }
 
-/// One function constructor or record of the initial value.
+/// One function constructor or list of entries in the initial value.
 pub(super) struct Level {
-    /// The text before `|->`, such as `n \in Nodes`. `None` for a record.
+    /// The text before `|->`, such as `n \in Nodes`. `None` for a list of entries.
     pub(super) bindings: Option<String>,
     /// The name that `bindings` binds, if it binds only one.
     pub(super) name: Option<String>,
@@ -91,24 +93,53 @@ fn level<'a>(resolver: Resolver<'a>, value: &Node<'a>) -> Option<(Level, Node<'a
             let level = function_level(resolver.algorithm, bindings, &value.scope)?;
             Some((level, value.scope.with_bindings(bindings).node(entry)))
         }
-        ExprKind::Record(fields) => {
-            let first = value.child(&fields.first()?.1);
-            let is_like_first = |entry| resolver.key(&value.child(entry)) == resolver.key(&first);
-            let names: Vec<_> = fields
-                .iter()
-                .map(|(name, _)| format!("\"{}\"", name.text))
-                .collect();
+        _ => {
+            let entries = listed_entries(resolver, value)?;
+            let (_, first) = entries.first()?;
+            let keys: Vec<_> = entries.iter().map(|(key, _)| key.as_str()).collect();
             let level = Level {
                 bindings: None,
                 name: None,
-                set: format!("{{{}}}", names.join(", ")),
+                set: format!("{{{}}}", keys.join(", ")),
                 factors: None,
                 is_dependent: false,
             };
-            fields
+
+            let is_uniform = entries
                 .iter()
-                .all(|(_, entry)| is_like_first(entry))
-                .then(|| (level, first.clone()))
+                .all(|(_, entry)| resolver.key(entry) == resolver.key(first));
+            is_uniform.then(|| (level, first.clone()))
+        }
+    }
+}
+
+/// Returns the keys and values of a record, a tuple, or a function such as `a :> x @@ b :> y`.
+fn listed_entries<'a>(resolver: Resolver<'a>, value: &Node<'a>) -> Option<Vec<(String, Node<'a>)>> {
+    if let Some((left, right)) = value.as_infix(Op::Merge) {
+        return Some(
+            [
+                listed_entries(resolver, &left)?,
+                listed_entries(resolver, &right)?,
+            ]
+            .concat(),
+        );
+    }
+    if let Some((key, entry)) = value.as_infix(Op::Single) {
+        return Some(vec![(spelled(resolver.algorithm, &key), entry)]);
+    }
+
+    match &value.expr.kind {
+        ExprKind::Record(fields) => {
+            let entries = fields
+                .iter()
+                .map(|(name, entry)| (format!("\"{}\"", name.text), value.child(entry)));
+            Some(entries.collect())
+        }
+        ExprKind::Tuple(items) => {
+            let entries = (1_usize..)
+                .zip(items)
+                .map(|(at, entry)| (at.to_string(), value.child(entry)));
+            Some(entries.collect())
         }
         _ => None,
     }
@@ -116,7 +147,7 @@ fn level<'a>(resolver: Resolver<'a>, value: &Node<'a>) -> Option<(Level, Node<'a
 
 fn function_level(algorithm: &Algorithm, bindings: &[Binding], scope: &Scope<'_>) -> Option<Level> {
     // The parameters of an operator that builds the initial value are replaced with their arguments.
-    let spelled = |set| super::inline::spelled(algorithm, &scope.node(set));
+    let spelled = |set| spelled(algorithm, &scope.node(set));
 
     let mut sets = Vec::new();
     let mut texts = Vec::new();

@@ -6,9 +6,9 @@
 use std::collections::HashMap;
 
 use super::accesses::{conjuncts, Body, Read, ReadKind, Statement, Update};
-use super::algorithm::{contains, initializer, Algorithm, FreshNames};
+use super::algorithm::{contains, Algorithm, FreshNames};
 use super::edits::{text, Edits, Text};
-use super::inline::{bound_names, Context, Inline};
+use super::inline::{bound_names, removed_bindings, Context, Inline};
 use super::node::{Coordinate, Place, Resolver, Scope, Segment};
 use super::receives::{self, is_guard, is_head, Receive};
 use super::roles::{Address, Link, Role, Roles};
@@ -102,6 +102,10 @@ impl<'r, 'a> Rewriter<'r, 'a> {
     }
 
     fn rewrite(&self) -> Result<Rewrite, Inline<'a>> {
+        let mut abbreviations = self.statement.abbreviations.iter();
+        if let Some((binding, _)) = abbreviations.find(|(_, variable)| self.is_split(*variable)) {
+            return Err(Inline::Abbreviation(self.statement.syntax, binding));
+        }
         self.inline_operators()?;
 
         let mut parts = self.head_reads()?;
@@ -109,8 +113,8 @@ impl<'r, 'a> Rewriter<'r, 'a> {
         let mut replacement = match &syntax.kind {
             StmtKind::Assign(assignments) => self.assignments(assignments)?,
             StmtKind::Await(condition) => self.guards(condition)?,
-            StmtKind::With(bindings, body) => {
-                parts.extend(self.bindings(bindings, body)?);
+            StmtKind::With(_, body) => {
+                parts.extend(self.bindings(body)?);
                 None
             }
             _ => None,
@@ -348,11 +352,7 @@ impl<'r, 'a> Rewriter<'r, 'a> {
         Ok(is_changed.then_some(statements))
     }
 
-    fn bindings(
-        &self,
-        bindings: &'a [WithBinding],
-        body: &'a Stmt,
-    ) -> Result<Vec<(Span, Text)>, Inline<'a>> {
+    fn bindings(&self, body: &'a Stmt) -> Result<Vec<(Span, Text)>, Inline<'a>> {
         let mut parts = Vec::new();
         for (link, read) in self.link_reads() {
             match (&read.kind, &link.receive) {
@@ -385,38 +385,8 @@ impl<'r, 'a> Rewriter<'r, 'a> {
                 alias.name.span == binding.name.span && self.is_split(*variable)
             })
         };
-        let span = |binding: &WithBinding| {
-            binding
-                .name
-                .span
-                .to(initializer(&binding.initial).map_or(binding.name.span, |it| it.span))
-        };
-        if bindings.iter().all(is_alias) {
-            let header = Span {
-                start: self.statement.syntax.span.start,
-                end: body.span.start,
-            };
-            parts.push((header, Text::from("")));
-            return Ok(parts);
-        }
-        let first_kept = bindings
-            .iter()
-            .position(|it| !is_alias(it))
-            .unwrap_or_default();
-        for (position, binding) in bindings.iter().enumerate().filter(|(_, it)| is_alias(it)) {
-            let removed = if position < first_kept {
-                Span {
-                    start: span(binding).start,
-                    end: span(&bindings[position + 1]).start,
-                }
-            } else {
-                Span {
-                    start: span(&bindings[position - 1]).end,
-                    end: span(binding).end,
-                }
-            };
-            parts.push((removed, Text::from("")));
-        }
+        let removed = removed_bindings(self.statement.syntax, is_alias).into_iter();
+        parts.extend(removed.map(|span| (span, Text::from(""))));
         Ok(parts)
     }
 
