@@ -735,7 +735,11 @@ impl SendHalf {
     /// peer's list of inboxes.
     fn on_ack(&mut self, mailbox: u32, sequence: u64) -> io::Result<()> {
         let position = self.sender_of(mailbox, sequence)?;
-        self.peer.outboxes[position].1.acknowledge(sequence);
+        let outbox = &self.peer.outboxes[position].1;
+        outbox.acknowledge(sequence);
+
+        // The receipt may be lost with the connection, and an empty outbox opens no other that could replace it.
+        outbox.record_receipt(sequence);
 
         // The acknowledgement may have opened the window.
         let position = position as u32;
