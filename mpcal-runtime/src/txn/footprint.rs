@@ -347,14 +347,7 @@ impl Footprint {
         barrier: &FlushBarrier,
         cx: &mut Context<'_>,
     ) -> Poll<StepResult<()>> {
-        if wal::in_use() {
-            let barrier = self.barrier(barrier);
-            if !barrier.is_empty() {
-                self.order
-                    .iter()
-                    .for_each(|at| self.entries[*at].depends(&barrier));
-            }
-        }
+        self.pass_barrier(barrier);
 
         // The preconditions held when the section reserved its cells, and no other section can commit to those since.
         // The proposal may also have been sent, so a local condition must no longer abort the section.
@@ -386,7 +379,23 @@ impl Footprint {
             return Poll::Ready(Ok(()));
         }
         self.reserve()?;
+
+        // A commit stores a cell's log position after its value, so only the commit locks have made that position final.
+        self.pass_barrier(barrier);
         self.poll_decision(cx)
+    }
+
+    /// Tells each accessed cell the [log positions](Self::barrier) that its output must wait for.
+    #[inline]
+    fn pass_barrier(&mut self, inherited: &FlushBarrier) {
+        if wal::in_use() {
+            let barrier = self.barrier(inherited);
+            if !barrier.is_empty() {
+                self.order
+                    .iter()
+                    .for_each(|at| self.entries[*at].depends(&barrier));
+            }
+        }
     }
 
     fn decision(&self) -> Decision {
