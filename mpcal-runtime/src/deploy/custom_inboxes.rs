@@ -83,6 +83,9 @@ impl Plan {
             for index in indices.iter().filter(|index| reads.may_compute(index)) {
                 offer(index, *process, 1);
             }
+            if reads.is_arbitrary && inboxes.indices.is_none() {
+                offer(&self.processes[*process].id, *process, 1);
+            }
         }
 
         // The model can send to a tuple that no process reads.
@@ -138,9 +141,8 @@ impl NodeCore {
                 self.plan.describe(receiver)
             );
 
-            // Released programs rely on a read such as `if (self = 1) { m := net[1]; }`, which only one instance reaches.
-            let [own, other] = [target.process, receiver].map(|it| &self.plan.processes[it]);
-            if own.name != other.name || other.id != *index {
+            // Released programs rely on a read such as `if (self = 1) { m := net[1]; }`, which only one process reaches.
+            if self.plan.processes[receiver].id != *index {
                 return Err(Error::new(problem));
             }
             log_warning(&format!(
