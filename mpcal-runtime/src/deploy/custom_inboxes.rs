@@ -1,6 +1,6 @@
 //! The inboxes of a variable that has the user's own mapping macro, in case the program binds mailboxes to it.
 //!
-//! In: the indices at which each process reads the variable. Out: the process whose node has each inbox, and an error at
+//! In: the indices at which each process reads the variable. Out: the process whose node has each inbox, and a report at
 //! startup for a process that would read an inbox on another node. A survey cannot know which resource a binding
 //! returns, so these inboxes do not tie processes to one node, as those of a standard link do.
 

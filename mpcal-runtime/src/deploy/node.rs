@@ -24,6 +24,7 @@ use super::replication::SetMember;
 use crate::base::identity::Identity;
 use crate::base::shard_name;
 use crate::exec::node::{FinalState, StopHandle};
+use crate::host::log_warning;
 use crate::host::{self, Address, Boxed, Channels, Listener, Members};
 use crate::resource::{
     self, Delivery, FailureDetector, Input, MailboxConfig, Mailboxes, Message, Output, Peers,
@@ -841,7 +842,17 @@ impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
         is_synchronous: bool,
     ) -> Result<Mailboxes<K, M>> {
         let core = self.core();
-        core.check_inboxes(&self.target, |index| K::from_value(index).is_ok())?;
+        if let Err(problem) = core.check_inboxes(&self.target, |index| K::from_value(index).is_ok())
+        {
+            if is_synchronous {
+                return Err(problem);
+            }
+            // The process may never reach that read, and a released program then runs without the inbox.
+            log_warning(&format!(
+                "`{}`: {problem}",
+                core.plan.describe(self.target.process)
+            ));
+        }
         core.mailboxes(
             self.target.channel(),
             delivery,
