@@ -6,7 +6,7 @@ use mpcal_compiler::convert;
 
 use super::distribute::Request;
 use super::files::{for_each, rewrite_module, UpdateMode};
-use super::{Exit, MessageFormat};
+use super::{report, Exit, MessageFormat};
 use crate::Config;
 
 /// Convert a PlusCal algorithm to an MPCal block, or to a model that runs on several nodes.
@@ -50,6 +50,14 @@ pub(super) struct Convert {
 
 impl Convert {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
+        if self.module.is_some() && self.files.len() > 1 {
+            return report::error(
+                format,
+                None,
+                "`--module` names a single model",
+                Some("pass only one file"),
+            );
+        }
         if self.distribute {
             let request = Request {
                 config,

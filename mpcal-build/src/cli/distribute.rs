@@ -16,6 +16,8 @@ use super::files::{self, directory};
 use super::{report, Exit, MessageFormat};
 use crate::Config;
 
+const SHARED_STATE: &str = "shared-state";
+
 /// The options of one conversion.
 pub(super) struct Request<'r> {
     pub(super) config: &'r Config,
@@ -65,6 +67,9 @@ impl Request<'_> {
         let place = |name: &str| algorithm_path.with_file_name(format!("{name}.tla"));
         let model_path = place(&distribution.model.name);
         let model = self.translate(&mut distribution.model, &model_path, true)?;
+        if !warnings.iter().any(|it| it.code == SHARED_STATE) {
+            self.check_placement(&model)?;
+        }
         if self.prints_model {
             return files::print(&distribution.model.text, format);
         }
@@ -95,13 +100,7 @@ impl Request<'_> {
         self.write(&outputs, [path, &algorithm_path, configuration_path])?;
 
         let refinement_path = place(&distribution.refinement.name);
-        let has_obstacles = warnings.iter().any(|it| it.code == "shared-state");
-        self.conclude(
-            &distribution,
-            &model,
-            has_obstacles,
-            [&model_path, &refinement_path],
-        );
+        self.conclude(&distribution, &model, [&model_path, &refinement_path]);
         Ok(())
     }
 
@@ -148,6 +147,26 @@ impl Request<'_> {
         Ok(compilation)
     }
 
+    /// Reports the variables that still tie processes to one node, and fails if `--deny` says so.
+    ///
+    /// The converter has compared indices as text. With the constants' values, this is what a node will find.
+    fn check_placement(&self, model: &Compilation) -> Result<(), Exit> {
+        let shared = Survey::of(model)
+            .map(|survey| shared_variables(&survey))
+            .unwrap_or_default();
+        if shared.is_empty() {
+            return Ok(());
+        }
+
+        let message = format!("with these constants, several processes use the same part of {shared}, so they stay on one node");
+        if self.config.deny.iter().any(|code| code == SHARED_STATE) {
+            report::error(self.format, None, &message, None);
+            return Err(Exit::Failure);
+        }
+        report::note(self.format, &message);
+        Ok(())
+    }
+
     /// Writes all files, or none if one would replace an input or, without `--force`, any other file.
     fn write(&self, outputs: &[(PathBuf, &str)], inputs: [&Path; 3]) -> Result<(), Exit> {
         for (path, _) in outputs {
@@ -179,13 +198,7 @@ impl Request<'_> {
     }
 
     /// Prints what has become of each variable, and the next steps.
-    fn conclude(
-        &self,
-        distribution: &Distribution,
-        model: &Compilation,
-        has_obstacles: bool,
-        paths: [&Path; 2],
-    ) {
+    fn conclude(&self, distribution: &Distribution, model: &Compilation, paths: [&Path; 2]) {
         let note = |text: &str| report::note(self.format, text);
         distribution.summary.iter().for_each(|line| note(line));
 
@@ -199,12 +212,6 @@ impl Request<'_> {
                 "the original has no configuration, so give values to {} in both new ones",
                 distribution.unset_constants.join(", ")
             ));
-        } else if let Ok(survey) = Survey::of(model) {
-            // The converter has compared indices as text. With the constants' values, this is what a node will find.
-            let shared = shared_variables(&survey);
-            if !shared.is_empty() && !has_obstacles {
-                note(&format!("with these constants, several processes use the same part of {shared}, so they stay on one node"));
-            }
         }
 
         let warning_count = model.diagnostics().len();

@@ -284,6 +284,7 @@ impl Conversion<'_> {
         let model = self.parse(module::completed(&model, wrapper))?;
 
         let (model, roles, mut names) = self.with_links(model)?;
+        let model = self.parse(delivery::flatten(&model, &roles))?;
         let text = delivery::add(&model, &self.bodies(&model)?, &roles, &names);
         let model = self.parse(text)?;
 

@@ -24,7 +24,6 @@ use super::replication::SetMember;
 use crate::base::identity::Identity;
 use crate::base::shard_name;
 use crate::exec::node::{FinalState, StopHandle};
-use crate::host::log_warning;
 use crate::host::{self, Address, Boxed, Channels, Listener, Members};
 use crate::resource::{
     self, Delivery, FailureDetector, Input, MailboxConfig, Mailboxes, Message, Output, Peers,
@@ -848,7 +847,7 @@ impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
                 return Err(problem);
             }
             // The process may never reach that read, and a released program then runs without the inbox.
-            log_warning(&format!(
+            host::log_warning(&format!(
                 "`{}`: {problem}",
                 core.plan.describe(self.target.process)
             ));

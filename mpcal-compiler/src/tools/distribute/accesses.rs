@@ -63,7 +63,7 @@ pub(super) struct Read<'a> {
     /// The selectors `f` such that the read ignores each element `m` unless `m.f = self`.
     pub(super) addresses: Vec<Selector>,
     /// The name under which a `with` chooses one of the elements.
-    chosen: Option<Symbol>,
+    pub(super) chosen: Option<Symbol>,
 }
 
 #[derive(Clone)]
@@ -337,12 +337,7 @@ impl<'a> Walk<'a> {
             _ => self.list(inner(syntax), &inside, within),
         };
 
-        for read in &mut statement.reads {
-            if let (Some(chosen), [body]) = (read.chosen, &statement.children[..]) {
-                read.addresses
-                    .extend(addresses::required(self.resolver, body, chosen));
-            }
-        }
+        addresses::restrict(self.resolver, &mut statement, false);
         statement
     }
 

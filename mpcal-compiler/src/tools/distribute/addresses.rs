@@ -6,7 +6,8 @@
 use std::fmt;
 
 use super::accesses::Statement;
-use super::node::{Node, Resolver};
+use super::node::{Dependence, Node, Resolver};
+use super::updates::Change;
 use crate::base::operators::Op;
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{Expr, ExprKind, StmtKind};
@@ -120,31 +121,84 @@ pub(super) fn of_message<'a>(resolver: Resolver<'a>, message: &Node<'a>) -> Vec<
     selectors
 }
 
-/// Returns the selectors `f` such that `statement` has no effect unless `message.f = self`.
-pub(super) fn required<'a>(
+/// Records in the reads of a `with` statement the selectors that its body requires of the chosen message.
+///
+/// `is_loop_body` is `true` if the statement is all that one iteration of a loop does. Only then is a step that skips the
+/// message a stuttering step, which the process does not need.
+pub(super) fn restrict<'a>(
+    resolver: Resolver<'a>,
+    statement: &mut Statement<'a>,
+    is_loop_body: bool,
+) {
+    for read in &mut statement.reads {
+        if let (Some(chosen), [body]) = (read.chosen, &statement.children[..]) {
+            read.addresses
+                .extend(required(resolver, body, chosen, is_loop_body));
+        }
+    }
+
+    let continues = match (&statement.syntax.kind, statement.children.len()) {
+        (StmtKind::While(..), _) => true,
+        (StmtKind::Either(_), _) | (StmtKind::Block(_) | StmtKind::Macro(..), 1) => is_loop_body,
+        _ => false,
+    };
+    if continues {
+        let unlabelled = statement
+            .children
+            .iter_mut()
+            .filter(|it| it.syntax.label.is_none());
+        unlabelled.for_each(|child| restrict(resolver, child, true));
+    }
+}
+
+/// Returns the selectors `f` such that `statement` blocks unless `message.f = self`. With `may_skip`, it may instead do
+/// nothing.
+fn required<'a>(
     resolver: Resolver<'a>,
     statement: &Statement<'a>,
     message: Symbol,
+    may_skip: bool,
 ) -> Vec<Selector> {
-    let of = |child| required(resolver, child, message);
+    let of = |child| required(resolver, child, message, may_skip);
+    let implied_by = |condition| implied(resolver, &statement.scope.node(condition), message);
     match (&statement.syntax.kind, &statement.children[..]) {
-        (StmtKind::Await(condition), _) | (StmtKind::If(condition, _, None), _) => {
-            implied(resolver, &statement.scope.node(condition), message)
+        (StmtKind::Await(condition), _) => implied_by(condition),
+        (StmtKind::If(condition, _, None), _) if may_skip => implied_by(condition),
+        (StmtKind::If(_, _, Some(_)) | StmtKind::Either(_), branches) => {
+            common(branches.iter().map(of))
         }
-        (StmtKind::If(..) | StmtKind::Either(_), branches) => common(branches.iter().map(of)),
         (StmtKind::With(..) | StmtKind::Block(_) | StmtKind::Macro(..), [only]) => of(only),
-        // An `if` guards only its own branch, whereas an `await` guards its whole step.
-        (StmtKind::Block(_) | StmtKind::Macro(..), list) => {
-            list.iter().filter(|it| blocks(it)).flat_map(of).collect()
-        }
+        (StmtKind::Block(_) | StmtKind::Macro(..), list) => list
+            .iter()
+            .flat_map(|it| required(resolver, it, message, false))
+            .collect(),
         _ => Vec::new(),
     }
 }
 
-/// Returns `true` unless `statement` may pass over a false condition.
-fn blocks(statement: &Statement<'_>) -> bool {
-    !matches!(statement.syntax.kind, StmtKind::If(_, _, None))
-        && statement.children.iter().all(blocks)
+/// Returns `true` unless `change` may remove a message for another process from the collection.
+pub(super) fn removes_own<'a>(
+    resolver: Resolver<'a>,
+    change: &Change<'a>,
+    address: Selector,
+) -> bool {
+    let Change::Remove(_, removed) = change else {
+        return false;
+    };
+    let set = removed
+        .argument()
+        .as_call("SetToBag")
+        .map_or_else(|| removed.argument(), |[set]| set.argument());
+
+    // A value that is computed at run time comes from the process's own reads.
+    let is_own = |message: Node<'a>| match address.part(&resolver.value(&message)) {
+        Some(receiver) => resolver.key(&receiver) == "self",
+        None => resolver.dependence(&message) == Dependence::State,
+    };
+    match &set.expr.kind {
+        ExprKind::Set(items) => items.iter().all(|item| is_own(set.child(item))),
+        _ => resolver.dependence(&set) == Dependence::State,
+    }
 }
 
 fn common(lists: impl Iterator<Item = Vec<Selector>>) -> Vec<Selector> {

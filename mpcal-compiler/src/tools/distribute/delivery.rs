@@ -4,7 +4,7 @@
 //! therefore gets an alternative that receives one message and returns to the same label.
 
 use super::accesses::{Body, Read, Statement};
-use super::algorithm::{contains, Algorithm, FreshNames};
+use super::algorithm::{all_statements, contains, Algorithm, FreshNames};
 use super::edits::{text, Edits, Text};
 use super::node::{Dependence, Segment};
 use super::receives::{self, Receive};
@@ -12,7 +12,53 @@ use super::roles::{Address, Link, Roles};
 use super::updates::Collection;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::syntax::ast::{Fairness, StmtKind};
+use crate::syntax::ast::{Fairness, Stmt, StmtKind};
+use crate::syntax::label::{bodies, inner};
+use crate::syntax::lex::TokenKind;
+
+/// Returns the file without the braces of each block in which a step starts that continues after the block. An
+/// alternative can enclose only the statements of one list.
+pub(super) fn flatten(algorithm: &Algorithm, roles: &Roles) -> String {
+    let mut edits = Edits::new(algorithm);
+    let mut lists = bodies(&algorithm.block);
+    lists.retain(|_| {
+        roles
+            .links()
+            .any(|link| matches!(link.receive, Receive::Deliver))
+    });
+    while let Some(list) = lists.pop() {
+        for (position, statement) in list.iter().enumerate() {
+            let StmtKind::Block(inside) = &statement.kind else {
+                lists.extend(inner(statement).into_iter().map(std::slice::from_ref));
+                continue;
+            };
+            lists.push(inside);
+
+            let starts_step =
+                |it: &Stmt| it.label.is_some() || matches!(it.kind, StmtKind::While(..));
+            let is_continued = list
+                .get(position + 1)
+                .is_some_and(|next| next.label.is_none());
+            let has_two_labels =
+                statement.label.is_some() && inside.first().is_some_and(|it| it.label.is_some());
+            if let ([open, .., last, close], true) = (
+                algorithm.tokens(statement.span),
+                is_continued && !has_two_labels,
+            ) {
+                if all_statements(inside).into_iter().any(starts_step) {
+                    let next = algorithm.tokens_from(close.span.end).first();
+                    let is_separated = [Some(last), next]
+                        .into_iter()
+                        .flatten()
+                        .any(|it| it.kind == TokenKind::Symbol(";"));
+                    edits.remove(open.span);
+                    edits.replace(close.span, if is_separated { "" } else { ";" });
+                }
+            }
+        }
+    }
+    edits.apply()
+}
 
 /// Returns the file with the alternatives added. Its sends have been rewritten already.
 pub(super) fn add<'a>(

@@ -2,11 +2,13 @@
 
 use std::rc::Rc;
 
-use super::algorithm::{as_definition, code, initializer, is_parenthesized, single_id, Algorithm};
+use super::algorithm::{
+    all_statements, as_definition, code, initializer, is_parenthesized, single_id, Algorithm,
+};
 use crate::base::operators::{self, Op};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::syntax::ast::{Binding, Definition, Expr, ExprKind, PathSegment, Process};
+use crate::syntax::ast::{Binding, Definition, Expr, ExprKind, PathSegment, Process, StmtKind};
 use crate::syntax::lex::TokenKind;
 
 /// The number of definitions that one lookup follows. It ends the unfolding of a recursive operator.
@@ -423,16 +425,55 @@ impl<'a> Resolver<'a> {
                     .find_map(selected);
                 tested.or_else(|| self.fixed_component(&set.child(binding.set.as_deref()?), fuel))
             }
-            // A work list starts with the pairs that it will ever have.
             ExprKind::Name(name) if set.scope.lookup(name).is_none() => {
-                let local = code(self.process?)
-                    .0
-                    .iter()
-                    .find(|it| it.name.text == *name)?;
-                self.fixed_component(&Scope::default().node(initializer(&local.initial)?), fuel)
+                self.work_list_component(*name, fuel)
             }
             _ => self.fixed_component(&set.as_infix(Op::Difference)?.0, fuel),
         }
+    }
+
+    /// Returns the fixed component of the pairs in the local variable `name`, if no assignment adds other pairs.
+    fn work_list_component(self, name: Symbol, fuel: usize) -> Option<(i64, Node<'a>)> {
+        let (locals, body) = code(self.process?);
+        let outside = Scope::default();
+        let local = locals.iter().find(|it| it.name.text == name)?;
+        let (position, fixed) =
+            self.fixed_component(&outside.node(initializer(&local.initial)?), fuel)?;
+
+        let keeps_component = |value: &'a Expr| {
+            let value = outside.node(value);
+            let is_old = |it: &Node<'a>| it.is_name(name) || matches!(it.expr.kind, ExprKind::At);
+            let mentions_name = self
+                .algorithm
+                .references(value.expr.span)
+                .iter()
+                .any(|(it, _)| *it == name);
+            let is_same = |(at, other): (i64, Node<'a>)| {
+                at == position && self.key(&other) == self.key(&fixed)
+            };
+            value
+                .as_infix(Op::Difference)
+                .is_some_and(|(base, _)| is_old(&base))
+                || !mentions_name && self.fixed_component(&value, fuel).is_some_and(is_same)
+        };
+        let block = &self.algorithm.block;
+        let called = block
+            .macros
+            .iter()
+            .flat_map(|it| &it.body)
+            .chain(block.procedures.iter().flat_map(|it| &it.body));
+        let is_kept = all_statements(body.iter().chain(called))
+            .into_iter()
+            .all(|statement| match &statement.kind {
+                StmtKind::Assign(list) => list
+                    .iter()
+                    .all(|(target, value)| target.name.text != name || keeps_component(value)),
+                StmtKind::Macro(_, arguments) => {
+                    !arguments.iter().any(|it| outside.node(it).is_name(name))
+                }
+                _ => true,
+            });
+        is_kept.then_some((position, fixed))
     }
 
     /// Unfolds `node`, and also replaces a name that has a known value.

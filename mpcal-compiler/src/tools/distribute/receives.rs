@@ -37,6 +37,7 @@ pub(super) fn strategy(link: &Link, bodies: &[Body<'_>]) -> Receive {
                 link,
                 resolver: body.resolver,
                 discards: &mut discards,
+                has_taken_element: false,
             };
             flow.closed(&body.statements)?;
         }
@@ -132,6 +133,9 @@ struct DirectFlow<'f, 'a> {
     link: &'f Link,
     resolver: Resolver<'a>,
     discards: &'f mut HashSet<usize>,
+    /// `true` if the step may have received an element of a set. A link offers only the oldest message of each sender, so
+    /// a step that then blocks would never get to the others.
+    has_taken_element: bool,
 }
 
 impl<'a> DirectFlow<'_, 'a> {
@@ -148,8 +152,12 @@ impl<'a> DirectFlow<'_, 'a> {
         if statement.syntax.label.is_some() && phase != Phase::Idle {
             return None;
         }
+        self.has_taken_element &= statement.syntax.label.is_none();
+        if self.has_taken_element && may_block(statement) {
+            return None;
+        }
         for read in reads(self.link, statement) {
-            phase = self.read(statement, read, phase)?;
+            phase = self.read(read, phase)?;
         }
         for effect in removals(self.link, statement) {
             phase = self.removal(statement, effect, phase)?;
@@ -162,21 +170,27 @@ impl<'a> DirectFlow<'_, 'a> {
         let children = &statement.children;
         match &statement.syntax.kind {
             StmtKind::If(..) | StmtKind::Either(_) => {
-                let outcomes = children.iter().map(|it| self.statement(it, phase.clone()));
-                let mut outcomes = outcomes.collect::<Option<Vec<_>>>()?;
+                let before = self.has_taken_element;
+                let mut outcomes = Vec::new();
+                for branch in children {
+                    let in_earlier_branch = std::mem::replace(&mut self.has_taken_element, before);
+                    outcomes.push(self.statement(branch, phase.clone())?);
+                    self.has_taken_element |= in_earlier_branch;
+                }
                 outcomes.resize(outcomes.len().max(2), phase);
                 outcomes.dedup();
                 outcomes.pop().filter(|_| outcomes.is_empty())
             }
             StmtKind::While(..) | StmtKind::Call(..) | StmtKind::Goto(_) | StmtKind::Return => {
                 self.closed(children)?;
+                self.has_taken_element = false;
                 (phase == Phase::Idle).then_some(phase)
             }
             _ => self.list(children, phase),
         }
     }
 
-    fn read(&self, statement: &Statement<'a>, read: &Read<'a>, phase: Phase) -> Option<Phase> {
+    fn read(&mut self, read: &Read<'a>, phase: Phase) -> Option<Phase> {
         let inbox = inbox(self.resolver, self.link, &read.place);
         if read.call.is_some() || phase != Phase::Idle && phase != Phase::Awaited(inbox.clone()) {
             return None;
@@ -185,10 +199,9 @@ impl<'a> DirectFlow<'_, 'a> {
         match read.kind {
             _ if is_guard(self.link, read) => Some(Phase::Awaited(inbox)),
             _ if is_head(self.resolver, self.link, read) => Some(Phase::Read(inbox, None)),
-            // A link offers only the oldest message of each sender, so a step that may reject it could block the others.
             ReadKind::Element(binding) if read.place.path.len() == self.link.depth() => {
-                let accepts_any = !statement.children.iter().any(may_block);
-                accepts_any.then_some(Phase::Read(inbox, Some(binding.name.text)))
+                self.has_taken_element = true;
+                Some(Phase::Read(inbox, Some(binding.name.text)))
             }
             _ => None,
         }
@@ -225,14 +238,13 @@ impl<'a> DirectFlow<'_, 'a> {
 }
 
 fn may_block(statement: &Statement<'_>) -> bool {
-    let blocks = match &statement.syntax.kind {
+    match &statement.syntax.kind {
         StmtKind::Await(_) => true,
         StmtKind::With(bindings, _) => bindings
             .iter()
             .any(|it| matches!(it.initial, Initial::Element(_))),
         _ => false,
-    };
-    blocks || statement.children.iter().any(may_block)
+    }
 }
 
 /// The check that the receivers only wait for the head of a queue, read it and remove it, in any steps.

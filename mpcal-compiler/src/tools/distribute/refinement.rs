@@ -185,6 +185,7 @@ fn behaviours(name: &str, orders: &[(String, &Link)], views: &mut Views) -> Stri
 
     let index = views.names.bound(&["index", "at"]);
     let next_order = views.operator("NextOrder");
+    let unread = views.operator("Unread");
     let (mut initial, mut next, mut variables) = (String::new(), String::new(), String::new());
     for (order, Link { name: link, .. }) in orders {
         let _ = write!(
@@ -193,7 +194,8 @@ fn behaviours(name: &str, orders: &[(String, &Link)], views: &mut Views) -> Stri
         );
         let _ = write!(
             next,
-            "\n        /\\ {order}' = [{index} \\in DOMAIN {link} |-> {next_order}({order}[{index}], {link}'[{index}])]"
+            "\n        /\\ {order}' = [{index} \\in DOMAIN {link} |->\n             \
+             {next_order}({unread}({order}[{index}], {link}[{index}], {link}'[{index}]), {link}'[{index}])]"
         );
         let _ = write!(variables, ", {order}");
     }

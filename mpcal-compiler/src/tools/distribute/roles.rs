@@ -3,10 +3,10 @@
 use std::collections::HashSet;
 
 use super::accesses::{Body, ReadKind};
-use super::addresses::Selector;
+use super::addresses::{removes_own, Selector};
 use super::algorithm::{capitalized, single_id, Algorithm, FreshNames};
 use super::node::Dependence;
-use super::ownership::{accesses, remote, sole_process, Access, Entries};
+use super::ownership::{accesses, remote, sole_process, Access, AccessKind, Entries};
 use super::receives::{self, Receive};
 use super::sends::Sends;
 use super::shape::Shape;
@@ -245,10 +245,11 @@ fn mark_partners_state(all: &[Vec<Access<'_, '_>>], roles: &mut [Option<Role>]) 
         .collect();
 
     for (accesses, role) in all.iter().zip(roles).filter(|(_, role)| role.is_none()) {
-        if accesses
-            .iter()
-            .all(|access| entry(access).is_some_and(|it| it.1 == "self" || own.contains(&it)))
-        {
+        // A process that uses two entries, such as its own and its neighbour's, communicates through them.
+        let entries: Option<HashSet<_>> = accesses.iter().map(entry).collect();
+        let processes: HashSet<_> = accesses.iter().map(|access| access.process).collect();
+        let is_own = |entry: &(usize, String)| entry.1 == "self" || own.contains(entry);
+        if entries.is_some_and(|it| it.len() == processes.len() && it.iter().all(is_own)) {
             *role = Some(Role::Private { is_indexed: true });
         }
     }
@@ -535,13 +536,9 @@ impl<'b, 'a> Candidate<'_, 'b, 'a> {
         receiving: &[Access<'b, 'a>],
         collection: Collection,
     ) -> Result<Address, Rejection<'b, 'a>> {
-        let reads = || {
-            receiving
-                .iter()
-                .filter_map(|access| Some((*access, access.read()?)))
-        };
-        let mut fields: Vec<_> = reads()
-            .flat_map(|(_, read)| read.addresses.iter().copied())
+        let reads = receiving.iter().filter_map(Access::read);
+        let mut fields: Vec<_> = reads
+            .flat_map(|read| read.addresses.iter().copied())
             .collect();
         let has_field = |send: &Access<'b, 'a>, field| {
             Sends::has_field(send.body.resolver, send.effect()?, field)
@@ -552,8 +549,17 @@ impl<'b, 'a> Candidate<'_, 'b, 'a> {
                 .any(|send| has_field(send, *field) == Some(true))
         });
         let unaddressed = |field: &Selector| -> Vec<_> {
-            let others = reads().filter(|(_, read)| !read.addresses.contains(field));
-            others.map(|(access, _)| access).collect()
+            let is_addressed = |access: &&Access<'b, 'a>| match access.kind {
+                AccessKind::Read(read) => read.addresses.contains(field),
+                AccessKind::Write(_, effect) => {
+                    removes_own(access.body.resolver, &effect.change, *field)
+                }
+            };
+            receiving
+                .iter()
+                .filter(|access| !is_addressed(access))
+                .copied()
+                .collect()
         };
         let best = fields.iter().min_by_key(|field| {
             let is_named = |name: &&str| **field == Selector::Field(Symbol::from(*name));

@@ -11,7 +11,7 @@ use super::updates::Collection;
 
 /// The operators that the views and the refinement check use. `$name` is a parameter or a bound name, and `#Name` another
 /// of these operators. Each is replaced with a name that the model does not use.
-const OPERATORS: [(&str, &str); 8] = [
+const OPERATORS: [(&str, &str); 9] = [
     (
         "Queued",
         r"\* The messages on their way to one inbox of a link, one sender after another.
@@ -67,6 +67,17 @@ RECURSIVE #NextOrder(_, _)
      THEN #NextOrder(SubSeq($order, 1, $first - 1) \o SubSeq($order, $first + 1, Len($order)), $inbox)
      ELSE IF $sent # {} THEN #NextOrder(Append($order, CHOOSE $sender \in $sent : TRUE), $inbox)
      ELSE $order",
+    ),
+    (
+        "Unread",
+        r"\* The order without a message that a process has taken in the step in which it sent itself another.
+#Unread($order, $before, $after) ==
+  LET $taken == {$position \in DOMAIN $order :
+                  LET $queue == $before[$order[$position]]
+                  IN /\ #Backlog($after, $order[$position]) >= Len($queue)
+                     /\ SubSeq($after[$order[$position]], 1, Len($queue)) # $queue}
+      $first == CHOOSE $position \in $taken : \A $other \in $taken : $position <= $other
+  IN IF $taken = {} THEN $order ELSE SubSeq($order, 1, $first - 1) \o SubSeq($order, $first + 1, Len($order))",
     ),
 ];
 
@@ -164,11 +175,13 @@ impl Views {
                 format!("{buffers} {} {union}", link.collection.union())
             }
             (Address::Indices(_), [outer, inner]) => {
-                let first = outer.name.clone().unwrap_or(index);
-                let second = inner
-                    .name
-                    .clone()
-                    .unwrap_or_else(|| self.names.bound(&["field"]));
+                // The translation may have given the names in the initial value to labels.
+                let first = index;
+                let second = self.names.bound(&["subindex"]);
+                let inner_set = match &outer.name {
+                    Some(name) if inner.is_dependent => replace_word(&inner.set, name, &first),
+                    Some(_) | None => inner.set.clone(),
+                };
                 let entry = self.entry(
                     link,
                     &format!("{first}, {second}"),
@@ -177,7 +190,7 @@ impl Views {
                 );
                 format!(
                     "[{first} \\in {} |-> [{second} \\in {} |-> {entry}]]",
-                    outer.set, inner.set
+                    outer.set, inner_set
                 )
             }
             (Address::Indices(_), _) => {
@@ -243,4 +256,13 @@ impl Views {
             (Collection::Bag, _) => format!("{}({inbox})", self.operator("Bagged")),
         }
     }
+}
+
+fn replace_word(text: &str, old: &str, new: &str) -> String {
+    let is_boundary = |it: char| !it.is_alphanumeric() && it != '_';
+    let replace = |part: &str| match part.strip_prefix(old) {
+        Some(rest) if rest.chars().all(is_boundary) => format!("{new}{rest}"),
+        Some(_) | None => part.to_owned(),
+    };
+    text.split_inclusive(is_boundary).map(replace).collect()
 }
