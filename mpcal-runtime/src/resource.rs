@@ -40,6 +40,7 @@ pub use local::seam::{seam, Hears, Says};
 pub use local::shared::Shared;
 pub use local::ticker::Ticker;
 pub use local::timer::Timer;
+pub use local::write_type::WithWriteType;
 pub use net::credentials::AcceptedCredentials;
 #[cfg(feature = "swim")]
 pub use net::failure_detector::SwimConfig;

@@ -13,3 +13,4 @@ pub(crate) mod shared;
 pub(crate) mod ticker;
 pub(crate) mod timer;
 pub(crate) mod waiters;
+pub(crate) mod write_type;

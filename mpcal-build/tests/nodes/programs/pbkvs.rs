@@ -3,7 +3,7 @@
 use mpcal_runtime::deploy::BindContext;
 use mpcal_runtime::resource::{
     Dummy, FailureDetector, Family, Input, InputSender, MailboxLengths, Mailboxes, OutputReceiver,
-    Placeholder, Shared,
+    Placeholder, Shared, WithWriteType,
 };
 use mpcal_runtime::value::{Data, Str, Value};
 
@@ -12,7 +12,10 @@ mod model {
 }
 
 impl model::ReliableFifoLink for Mailboxes<(i64, i64), model::Req> {}
-impl model::NetworkBufferLength for MailboxLengths<(i64, i64), model::Req, model::Network> {}
+impl model::NetworkBufferLength
+    for WithWriteType<MailboxLengths<(i64, i64), model::Req>, model::Network>
+{
+}
 impl model::NetworkToggle for Placeholder<(i64, i64), bool, bool> {}
 impl model::PerfectFd for FailureDetector<i64> {}
 impl model::LeaderElection for Dummy<(), i64> {}

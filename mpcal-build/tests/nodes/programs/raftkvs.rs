@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use mpcal_runtime::deploy::{BindContext, BoxError};
 use mpcal_runtime::resource::{
-    Delivery, Dummy, FailureDetector, Input, InputSender, MailboxLengths, Mailboxes, OutputReceiver,
+    Delivery, Dummy, FailureDetector, Input, InputSender, MailboxLengths, Mailboxes,
+    OutputReceiver, WithWriteType,
 };
 use mpcal_runtime::value::{Data, Seq, Str, Value};
 
@@ -21,10 +22,10 @@ mod model {
 type Context = BindContext<model::Constants, i64>;
 
 impl model::ReliableFifoLink for Mailboxes<i64, NetMessage> {}
-impl model::NetworkBufferLength for MailboxLengths<i64, NetMessage, Network> {}
+impl model::NetworkBufferLength for WithWriteType<MailboxLengths<i64, NetMessage>, Network> {}
 impl model::NetworkToggle for Enabled {}
 impl model::UnreliableFd for FailureDetector<i64> {}
-impl<R: Data, W: Data> model::PersistentLog for Dummy<(), R, W> {}
+impl<R: Data, W: Data> model::PersistentLog for WithWriteType<Dummy<(), R>, W> {}
 impl model::LeaderTimeout for ElectionTimer {}
 impl model::ClientTimeout for Dummy<(), bool> {}
 impl model::Channel for Queue<bool> {}

@@ -8,7 +8,7 @@ mod raft_resources;
 use mpcal_runtime::deploy::{BindContext, BoxError, NodeOptions};
 use mpcal_runtime::resource::{
     input, output, Dummy, FailureDetector, Family, Input, InputSender, MailboxLengths, Mailboxes,
-    Output, OutputReceiver,
+    Output, OutputReceiver, WithWriteType,
 };
 use mpcal_runtime::value::{Data, Seq, Str, Value};
 
@@ -23,17 +23,20 @@ mod raft {
 }
 
 impl kv::ReliableFifoLink for Mailboxes<i64, kv::Resp> {}
-impl kv::NetworkBufferLength for MailboxLengths<i64, kv::Resp, kv::Network> {}
+impl kv::NetworkBufferLength for WithWriteType<MailboxLengths<i64, kv::Resp>, kv::Network> {}
 impl kv::PerfectFd for FailureDetector<i64> {}
 impl kv::ProposeChan for Output<kv::Rsm> {}
 impl kv::AcceptChan for Family<i64, Input<kv::Message>> {}
 impl kv::Channel for Input<kv::Req> {}
 
 impl raft::ReliableFifoLink for Mailboxes<i64, raft::NetMessage> {}
-impl raft::NetworkBufferLength for MailboxLengths<i64, raft::NetMessage, raft::Network> {}
+impl raft::NetworkBufferLength
+    for WithWriteType<MailboxLengths<i64, raft::NetMessage>, raft::Network>
+{
+}
 impl raft::NetworkToggle for Enabled {}
 impl raft::PerfectFd for FailureDetector<i64> {}
-impl<R: Data, W: Data> raft::PersistentLog for Dummy<i64, R, W> {}
+impl<R: Data, W: Data> raft::PersistentLog for WithWriteType<Dummy<i64, R>, W> {}
 impl<T: Data> raft::Channel for Queue<T> {}
 impl raft::Channel for Heartbeats {}
 

@@ -1,7 +1,9 @@
 //! A node of the model `stubs` in `mailboxes.rs`.
 
 use mpcal_runtime::deploy::BindContext;
-use mpcal_runtime::resource::{Dummy, InputSender, MailboxLengths, Mailboxes, OutputReceiver};
+use mpcal_runtime::resource::{
+    Dummy, InputSender, MailboxLengths, Mailboxes, OutputReceiver, WithWriteType,
+};
 use mpcal_runtime::value::Seq;
 
 mod model {
@@ -9,7 +11,7 @@ mod model {
 }
 
 impl model::Queue for Mailboxes<i64, i64> {}
-impl model::Length for MailboxLengths<i64, i64, Seq<i64>> {}
+impl model::Length for WithWriteType<MailboxLengths<i64, i64>, Seq<i64>> {}
 
 fn main() -> std::process::ExitCode {
     model::deployment()

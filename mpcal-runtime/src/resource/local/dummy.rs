@@ -5,18 +5,19 @@
 
 use std::marker::PhantomData;
 
+use super::write_type::WithWriteType;
 use crate::base::error::{Error, StepResult};
 use crate::txn::mapping::{MappingMacro, PlainVariable};
 use crate::txn::section::Section;
 use crate::value::Data;
 
-/// A stub resource that returns the same value for every read, and discards writes of the type `W`.
+/// A stub resource that returns the same value for every read, and discards writes.
 ///
 /// It can replace a plain variable that only properties read. A process that reads it does not see any write.
 #[derive(Clone, Debug)]
-pub struct Dummy<I, T, W = T> {
+pub struct Dummy<I, T> {
     value: T,
-    _types: PhantomData<fn(I, W)>,
+    _index: PhantomData<fn(I)>,
 }
 
 impl<I, T> Dummy<I, T> {
@@ -24,36 +25,33 @@ impl<I, T> Dummy<I, T> {
     pub fn new(value: T) -> Self {
         Self {
             value,
-            _types: PhantomData,
+            _index: PhantomData,
         }
     }
 
     /// Gives the stub the write type that a parameter requires, if its mapping macro reads another type.
     #[must_use]
-    pub fn with_write_type<W>(self) -> Dummy<I, T, W> {
-        Dummy {
-            value: self.value,
-            _types: PhantomData,
-        }
-    }
-}
-
-impl<I: Data, T: Data, W: Data> MappingMacro for Dummy<I, T, W> {
-    type Index = I;
-    type Read = T;
-    type Write = W;
-
-    fn read(&mut self, _: &mut Section, _: &I) -> StepResult<T> {
-        Ok(self.value.clone())
-    }
-
-    fn write(&mut self, _: &mut Section, _: &I, _: W) -> StepResult<()> {
-        Ok(())
+    pub fn with_write_type<W>(self) -> WithWriteType<Self, W> {
+        WithWriteType::new(self)
     }
 }
 
 #[diagnostic::do_not_recommend]
 impl<I: Data, T: Data> PlainVariable for Dummy<I, T> {}
+
+impl<I: Data, T: Data> MappingMacro for Dummy<I, T> {
+    type Index = I;
+    type Read = T;
+    type Write = T;
+
+    fn read(&mut self, _: &mut Section, _: &I) -> StepResult<T> {
+        Ok(self.value.clone())
+    }
+
+    fn write(&mut self, _: &mut Section, _: &I, _: T) -> StepResult<()> {
+        Ok(())
+    }
+}
 
 /// A stub resource for a parameter that must not be used. Any read or write is a fatal error.
 #[derive(Clone, Debug)]

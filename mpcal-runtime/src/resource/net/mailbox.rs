@@ -122,7 +122,6 @@ pub use self::tls::{Tls, TlsMarking, TlsProfile, TlsValidity, TlsVerifiers};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::io;
-use std::marker::PhantomData;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -143,6 +142,7 @@ use crate::base::error::{Error, StepResult};
 use crate::base::identity::Identity;
 use crate::host::Listener;
 use crate::resource::local::queue::{AnyQueue, Queue};
+use crate::resource::WithWriteType;
 use crate::txn::mapping::{Durability, MappingMacro};
 use crate::txn::section::Section;
 use crate::value::Data;
@@ -417,7 +417,7 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
     /// Returns a read-only resource that reports the number of messages in each local inbox.
     #[must_use]
     pub fn lengths(&self) -> MailboxLengths<K, M> {
-        MailboxLengths(self.clone(), PhantomData)
+        MailboxLengths(self.clone())
     }
 
     /// Waits until every message committed so far has been acknowledged by its receiver.
@@ -571,28 +571,27 @@ impl<K: Data, M: Data> MappingMacro for Mailboxes<K, M> {
 
 /// A read-only resource that reports the number of messages in each inbox on this node.
 ///
-/// Created by [`Mailboxes::lengths`]. `W` is the type of writes, which all fail.
-pub struct MailboxLengths<K: Data, M: Message, W = i64>(Mailboxes<K, M>, PhantomData<fn(W)>);
+/// Created by [`Mailboxes::lengths`].
+pub struct MailboxLengths<K: Data, M: Message>(Mailboxes<K, M>);
 
 impl<K: Data, M: Message> MailboxLengths<K, M> {
-    /// Gives the resource the write type that a parameter requires. A mapping macro whose write yields `$value` has the
-    /// type of its variable there, even if no process writes.
+    /// Gives the resource the write type that a parameter requires. Every write still fails.
     #[must_use]
-    pub fn with_write_type<W>(self) -> MailboxLengths<K, M, W> {
-        MailboxLengths(self.0, PhantomData)
+    pub fn with_write_type<W>(self) -> WithWriteType<Self, W> {
+        WithWriteType::new(self)
     }
 }
 
-impl<K: Data, M: Message, W> Clone for MailboxLengths<K, M, W> {
+impl<K: Data, M: Message> Clone for MailboxLengths<K, M> {
     fn clone(&self) -> Self {
-        Self(self.0.clone(), PhantomData)
+        Self(self.0.clone())
     }
 }
 
-impl<K: Data, M: Data, W: Data> MappingMacro for MailboxLengths<K, M, W> {
+impl<K: Data, M: Data> MappingMacro for MailboxLengths<K, M> {
     type Index = K;
     type Read = i64;
-    type Write = W;
+    type Write = i64;
 
     fn read(&mut self, section: &mut Section, index: &K) -> StepResult<i64> {
         let inbox = self.0.inbox(index)?;
@@ -602,7 +601,7 @@ impl<K: Data, M: Data, W: Data> MappingMacro for MailboxLengths<K, M, W> {
         Ok(inbox.length(section.stage(inbox)))
     }
 
-    fn write(&mut self, _: &mut Section, index: &K, _: W) -> StepResult<()> {
+    fn write(&mut self, _: &mut Section, index: &K, _: i64) -> StepResult<()> {
         let message = format!(
             "cannot write the length of mailbox {}: it is read-only",
             crate::value::abridged(index)
