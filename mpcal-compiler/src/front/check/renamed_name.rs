@@ -201,30 +201,36 @@ fn check(
         items,
         flow: Flow::new(program, &formulas, &replacements, &is_translated),
     };
-    let mut found = Diagnostics::default();
+    let is_generated = other_translations(sources);
     for body in &lint.flow.bodies {
         let mut uses = Uses::default();
         lint.collect(body, false, &mut uses);
-        lint.check_names(&uses.names, &mut found);
-        lint.check_strings(&uses.strings, &mut found);
-    }
-    for warning in found.sorted() {
-        if !is_in_other_translation(sources, warning.primary.span) {
-            out.push(warning);
-        }
+        uses.names.retain(|used| !is_generated(used.span));
+        uses.strings.retain(|used| !is_generated(used.span));
+        lint.check_names(&uses.names, out);
+        lint.check_strings(&uses.strings, out);
     }
 }
 
-/// Returns `true` if `span` lies in the translation of an algorithm, or names a module with one after `INSTANCE`. Such a
-/// module, as the original in a refinement check, has renamed its own copies in the same way.
-fn is_in_other_translation(sources: &Sources, span: Span) -> bool {
-    let file = sources.file(span);
-    let is_translated =
-        find_region(file, TLA).is_some_and(|region| region.contains(&file.range(span).start));
+/// Returns the test for a span that lies in the translation of a plain algorithm, or names its module after `INSTANCE`.
+/// Such a module, as the original in a refinement check, has renamed its own copies in the same way.
+fn other_translations(sources: &Sources) -> impl Fn(Span) -> bool + '_ {
+    let algorithms = sources.files().filter(|file| has_plain_algorithm(file));
+    let algorithms: Vec<_> = algorithms
+        .map(|file| {
+            (
+                file.file_name(),
+                find_region(file, TLA).map(|region| file.span(region)),
+            )
+        })
+        .collect();
 
-    let file_name = format!("{}.tla", sources.slice(span));
-    let mut instantiated = sources.files().filter(|file| file.file_name() == file_name);
-    is_translated || instantiated.any(has_plain_algorithm)
+    move |span| {
+        algorithms.iter().any(|(file_name, translation)| {
+            let is_inside = translation.is_some_and(|it| (it.start..it.end).contains(&span.start));
+            is_inside || file_name.strip_suffix(".tla") == Some(sources.slice(span))
+        })
+    }
 }
 
 fn use_of(entity: EntityId, span: Span) -> Expr {
