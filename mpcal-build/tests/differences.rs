@@ -347,7 +347,9 @@ fn action_properties_are_evaluated_as_in_tlc() {
         );
         model.report("")["error"].to_string()
     };
-    assert!(error("", r#""s""#, "~UNCHANGED x").contains("cannot be compared"));
+    // A variable may change its kind in a step, but no expression may compare two kinds.
+    assert_eq!(error("", r#""s""#, "~UNCHANGED x"), "null");
+    assert!(error("", r#""s""#, "x # x'").contains("cannot be compared"));
     for (comparison, is_violated) in [(">", false), ("<", true)] {
         let grows = format!(
             r"RECURSIVE F(_, _) F(n, d) == IF n = 0 THEN d' {comparison} d ELSE F(n - 1, d)"

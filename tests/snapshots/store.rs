@@ -314,6 +314,16 @@ mod model {
                 ),
             )
         }
+
+        /// `AllCommands == {CommandOf(client, number) : client \in Clients, number \in 1..Rounds}`, store.tla:38
+        pub fn all_commands(&self) -> rt::Eval<rt::Set<Command>> {
+            rt::map(
+                &rt::product((&self.clients()?, &rt::range(1, self.rounds)?)),
+                |(client, number)| -> rt::Eval<Command> {
+                    self.command_of(*client, *number)
+                },
+            )
+        }
     }
     rt::identity!(Constants);
 
@@ -1163,6 +1173,11 @@ mod model {
                     source.value("NumReplicas", base.map(|base| &base.num_replicas))?,
                 ),
             )
+        }
+
+        fn derive_checker_only(constants: &mut Constants) -> rt::Eval<()> {
+            constants.commands = constants.all_commands()?;
+            Ok(())
         }
 
         fn identify(constants: &Constants) -> rt::Eval<rt::Identity> {

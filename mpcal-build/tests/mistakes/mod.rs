@@ -169,8 +169,14 @@ fn a_plain_process_is_reported_only_if_an_instance_depends_on_it() {
 }
 
 #[test]
-fn a_read_in_an_initial_value_gets_advice() {
-    let model = annotated(&[]).replace("A(ref x) {", "A(ref x) variables seen = x; {");
+fn a_read_of_a_resource_in_an_initial_value_gets_advice() {
+    let mapping = "mapping macro Same { read { yield $variable; } write { yield $value; } }";
+    let model = annotated(&[])
+        .replace(
+            "archetype A(ref x) {",
+            &format!("{mapping} archetype A(ref x) variables seen = x; {{"),
+        )
+        .replace("instance A(ref x)", "instance A(ref x) mapping x via Same");
     let error = Config::new()
         .compile_text("m.tla", &model, None)
         .unwrap_err()

@@ -102,7 +102,8 @@ fn chang_roberts_refines_and_runs() {
         &[],
     );
     let (_, steps) = run.mpcal("trace show steps");
-    assert!(steps.contains("won"), "{steps}");
+    let is_elected = steps.contains("ANode(2) n1; a read of msgs[2] = 1");
+    assert!(is_elected, "the least id has not gone round:\n{steps}");
 }
 
 #[test]

@@ -152,13 +152,15 @@ fn poller() -> Process<Poller> {
 #[tokio::test(start_paused = true)]
 async fn enabled_elements_take_turns_while_the_range_changes() {
     let mut process = poller();
+
+    // The range gains 300 during a turn, so that element waits for the next.
     process
-        .order([250, 250, 250, 250, 150, 150, 350, 350, 350])
+        .order([250, 250, 250, 250, 150, 150, 350, 350, 350, 350, 350, 350])
         .await;
 
     assert_eq!(
         process.run_for(seconds(1)).await,
-        [2, 100, 200, 2, 100, 2, 100, 200, 300]
+        [2, 100, 200, 2, 100, 2, 100, 200, 2, 100, 200, 300]
     );
     process.assert_few_retries();
 }
