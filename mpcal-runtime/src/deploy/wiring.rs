@@ -106,7 +106,10 @@ pub trait ConstantSource {
         name: &'static str,
         base: Option<&T>,
         default: impl FnOnce() -> Eval<T>,
-    ) -> Result<T>;
+    ) -> Result<T> {
+        let evaluated = base.is_none().then(default).and_then(|value| value.ok());
+        self.value(name, base.or(evaluated.as_ref()))
+    }
 
     /// Returns the value of a constant that only Rust code can give.
     fn operator<T: Clone>(&mut self, name: &'static str, base: Option<&T>) -> Result<T> {
