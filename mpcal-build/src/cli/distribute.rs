@@ -203,7 +203,7 @@ impl Request<'_> {
         distribution.summary.iter().for_each(|line| note(line));
 
         if let Some(GeneratedModule { name, .. }) = &distribution.original {
-            note(&format!("the check compares with the copy {name}.tla, because the original has a stale translation or is not named after its module"));
+            note(&format!("the check compares with the copy {name}.tla, because the original has no usable translation or is not named after its module"));
         }
 
         let [model_path, refinement_path] = paths.map(Path::display);

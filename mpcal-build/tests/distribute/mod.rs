@@ -182,6 +182,9 @@ fn process_ids_get_the_value_of_a_variable_that_never_changes() {
         0,
         "(p \\in (1..2)) == instance",
     );
+
+    project.expect("convert --distribute m.tla", 0, "mOriginal.tla");
+    project.expect("verify mRefinement.tla", 0, "4 distinct");
 }
 
 #[test]

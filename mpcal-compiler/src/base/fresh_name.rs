@@ -23,6 +23,13 @@ pub(crate) fn fresh_snake_name(name: &str, is_free: impl FnMut(&str) -> bool) ->
     first_free(name, "_", &mut 0, is_free)
 }
 
+/// Returns `name` with its first letter in upper case.
+pub(crate) fn capitalized(name: &str) -> String {
+    let mut letters = name.chars();
+    let first = letters.next().into_iter().flat_map(char::to_uppercase);
+    first.chain(letters).collect()
+}
+
 fn first_free(
     name: &str,
     separator: &str,

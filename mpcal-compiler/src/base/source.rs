@@ -398,7 +398,7 @@ impl Source {
 }
 
 /// Expands the tabs in `text`, which starts at `column` (counted from 0), with a tab stop every 8 columns.
-fn expand_tabs(text: &str, column: usize) -> String {
+pub(crate) fn expand_tabs(text: &str, column: usize) -> String {
     let mut out = String::new();
     let mut column = column;
     for c in text.chars() {

@@ -38,6 +38,7 @@ use crate::base::stack::with_stack;
 use crate::base::symbol::Symbol;
 use crate::front::configuration;
 use crate::syntax::ast::Initial;
+use crate::syntax::region::{find_region, TLA};
 use crate::syntax::stale_translation;
 
 /// The number of rounds of inlining after which the converter gives up. A round inlines one macro, or one level of calls.
@@ -253,7 +254,12 @@ impl Conversion<'_> {
     fn instantiable_copy(&mut self, stem: &str, copy: &str) -> Option<Option<GeneratedModule>> {
         let Algorithm { source, module, .. } = self.original;
         let has_own_name = module.name.as_ref().is_some_and(|name| name.text == stem);
-        if has_own_name && stale_translation(source).is_none() {
+
+        // Only `pcal.trans` translates process ids that depend on a variable.
+        let is_translated =
+            find_region(source, TLA).is_some_and(|region| source.text[region].contains("VARIABLE"));
+        let is_translatable = is_translated || module::variable_ids(self.original).is_empty();
+        if has_own_name && is_translatable && stale_translation(source).is_none() {
             return Some(None);
         }
 

@@ -208,23 +208,4 @@ impl Stmt {
             }
         }
     }
-
-    /// Returns mutable references to the statement lists that are nested directly inside this statement.
-    pub(crate) fn nested_lists_mut(&mut self) -> Vec<&mut Vec<Stmt>> {
-        match &mut self.kind {
-            StmtKind::If(_, a, b) => vec![a, b],
-            StmtKind::While(_, body) | StmtKind::With(_, _, _, body) | StmtKind::Block(body) => {
-                vec![body]
-            }
-            StmtKind::Either(arms) => arms.iter_mut().collect(),
-            StmtKind::Assign(_)
-            | StmtKind::Await(_)
-            | StmtKind::Print(_)
-            | StmtKind::Assert(_)
-            | StmtKind::Skip => vec![],
-            StmtKind::Return | StmtKind::Goto(..) | StmtKind::Call(..) | StmtKind::Yield(_) => {
-                vec![]
-            }
-        }
-    }
 }

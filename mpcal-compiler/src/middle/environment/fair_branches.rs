@@ -18,6 +18,7 @@ use super::split::split_block;
 use crate::base::diagnostic::Diagnostics;
 use crate::base::operators::Op;
 use crate::base::source::Span;
+use crate::front::resolve::inner_mut;
 use crate::ir::contract::WriteEffect;
 use crate::ir::environment::{FairBranch, Marker};
 use crate::ir::normal::{Block, End, Normal, Step};
@@ -144,7 +145,7 @@ fn mark_arms<'c>(
         let is_either = matches!(statement.kind, StmtKind::Either(_));
         let choice = choices.iter().find(|it| is_either && it.statement == span);
 
-        for inner in statement.nested_lists_mut() {
+        for inner in inner_mut(&mut statement.kind) {
             if let Some(choice) = choice {
                 let (marker, condition) = new_marker(model, span);
                 let guard = Stmt {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::base::fresh_name::capitalized;
 use crate::base::symbol::Symbol;
 use crate::ir::types::{KindEnum, Record, Tag, TagEnum, Type};
 
@@ -101,14 +102,6 @@ pub(super) fn singular(name: &str) -> String {
         .filter(is_word)
         .unwrap_or(name)
         .to_owned()
-}
-
-fn capitalized(name: &str) -> String {
-    let mut chars = name.chars();
-    chars
-        .next()
-        .map(|c| c.to_uppercase().chain(chars).collect())
-        .unwrap_or_default()
 }
 
 /// The possible Rust names for the generated records and enums. They come from the model: for example, a record type

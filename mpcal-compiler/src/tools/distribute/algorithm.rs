@@ -335,13 +335,6 @@ impl FreshNames {
     }
 }
 
-/// Returns `name` with its first letter in upper case.
-pub(super) fn capitalized(name: &str) -> String {
-    let mut letters = name.chars();
-    let first = letters.next().map(|letter| letter.to_ascii_uppercase());
-    first.into_iter().chain(letters).collect()
-}
-
 pub(super) fn contains(outer: Span, inner: Span) -> bool {
     outer.start <= inner.start && inner.end <= outer.end
 }

@@ -5,10 +5,11 @@
 
 use std::collections::HashSet;
 
-use super::algorithm::{all_statements, capitalized, code, Algorithm, FreshNames};
+use super::algorithm::{all_statements, code, Algorithm, FreshNames};
 use super::declarations::{line_break_before_code, with_comments};
 use super::edits::{Edits, Text};
 use super::roles::{Address, Role, Roles};
+use crate::base::fresh_name::capitalized;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{Procedure, Process, StmtKind};

@@ -7,12 +7,11 @@
 use std::collections::BTreeMap;
 
 use super::algorithm::{code, contains, Algorithm};
-use crate::base::source::Span;
+use crate::base::source::{expand_tabs, Span};
 use crate::syntax::ast::{Stmt, StmtKind};
 use crate::syntax::label::inner;
 use crate::syntax::lex::TokenKind;
 
-const TAB_WIDTH: usize = 8;
 const BULLETS: [&str; 6] = ["/\\", "\\/", "\\land", "\\lor", "∧", "∨"];
 
 /// A text that may contain parts of the file.
@@ -462,8 +461,5 @@ pub(super) fn last_column(text: &str) -> usize {
 }
 
 fn width(line: &str) -> usize {
-    line.chars().fold(0, |column, character| match character {
-        '\t' => column + TAB_WIDTH - column % TAB_WIDTH,
-        _ => column + 1,
-    })
+    expand_tabs(line, 0).chars().count()
 }

@@ -1,7 +1,7 @@
 //! The edits outside the algorithm: the module's name, its `EXTENDS`, and the definitions of a wrapper such as `MC.tla`.
 
 use super::accesses::children;
-use super::algorithm::{Algorithm, FreshNames};
+use super::algorithm::{initializer, Algorithm, FreshNames};
 use super::edits::{Edits, Text};
 use super::node::{Node, Resolver, Scope};
 use crate::base::diagnostic::Diagnostics;
@@ -213,9 +213,25 @@ pub(super) fn untranslated(algorithm: &Algorithm, out: &mut Diagnostics) -> Opti
     replace_region(&algorithm.source, TLA, algorithm.block.span, "", out)
 }
 
-/// Returns the file with the module's name replaced.
+/// Returns the process ids that mention a global variable, each with a text that does not.
+pub(super) fn variable_ids(algorithm: &Algorithm) -> Vec<(Span, String)> {
+    let ids = algorithm
+        .block
+        .processes
+        .iter()
+        .filter_map(|it| initializer(&it.selves));
+    let replaced = ids.map(|ids| (ids.span, algorithm.without_variables(ids.span)));
+    replaced
+        .filter(|(span, text)| *text != algorithm.one_line(*span))
+        .collect()
+}
+
+/// Returns the file with the module's name replaced, and with process ids that can be translated.
 pub(super) fn renamed(algorithm: &Algorithm, name: &str) -> String {
     let mut edits = Edits::new(algorithm);
+    for (span, ids) in variable_ids(algorithm) {
+        edits.replace(span, ids);
+    }
     if let Some(old) = &algorithm.module.name {
         edits.replace(old.span, name);
     }

@@ -4,13 +4,14 @@ use std::collections::HashSet;
 
 use super::accesses::{Body, ReadKind};
 use super::addresses::{removes_own, Selector};
-use super::algorithm::{capitalized, single_id, Algorithm, FreshNames};
+use super::algorithm::{single_id, Algorithm, FreshNames};
 use super::node::Dependence;
 use super::ownership::{accesses, remote, sole_process, Access, AccessKind, Entries};
 use super::receives::{self, Receive};
 use super::sends::Sends;
 use super::shape::Shape;
 use super::updates::{Change, Collection, Effect};
+use crate::base::fresh_name::capitalized;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{StmtKind, Variable};

@@ -5,9 +5,10 @@
 
 use std::collections::HashMap;
 
-use super::algorithm::{capitalized, FreshNames};
+use super::algorithm::FreshNames;
 use super::roles::{Address, Link};
 use super::updates::Collection;
+use crate::base::fresh_name::capitalized;
 
 /// The operators that the views and the refinement check use. `$name` is a parameter or a bound name, and `#Name` another
 /// of these operators. Each is replaced with a name that the model does not use.
