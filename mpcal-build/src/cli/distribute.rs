@@ -116,7 +116,11 @@ impl Request<'_> {
             .configuration
             .as_deref()
             .map(|text| source(&path.with_extension("cfg"), text));
-        let compilation = self.config.compilation_in(
+        let mut config = self.config.clone();
+        if is_deployed {
+            config.deny("unknown-property");
+        }
+        let compilation = config.compilation_in(
             source(path, &module.text),
             configuration,
             Some(directory(path)),

@@ -144,6 +144,16 @@ fn no_file_is_overwritten_without_force_and_the_original_never() {
 }
 
 #[test]
+fn a_configuration_that_check_would_reject_is_refused() {
+    let project = project(
+        "Relay",
+        &RELAY.replace("INVARIANT AtMostOneMessage", "INVARIANT Missing"),
+    );
+    project.expect("convert --distribute Relay.tla", 1, "unknown-property");
+    assert!(!project.path("RelayNodes.tla").exists());
+}
+
+#[test]
 fn a_wrapper_gives_the_model_its_constants() {
     let extending = "---- MODULE MC ----\nEXTENDS Relay\nSize == 1 + 2\n====";
     let instantiating =
