@@ -3,12 +3,14 @@
 //! A branch stores an integer for each separator inline, like the abbreviated keys of PostgreSQL. Keys such as paths
 //! often start alike, so the branch stores the bytes that its separators share once, and abbreviates what follows.
 
+use std::ops::Range;
+
 use arrayvec::ArrayVec;
 
 use super::node::MAX_CHILDREN;
 
 /// The number of shared bytes from which a branch skips them. With fewer, the other bytes of an integer decide.
-const MIN_SKIPPED: usize = 8;
+const MIN_SKIPPED: usize = 4;
 
 const MAX_SKIPPED: usize = 64;
 
@@ -21,26 +23,47 @@ pub enum SortPrefix<'k> {
     Number(u128),
     /// Bytes, which sort lexicographically.
     Bytes(&'k [u8]),
+    /// The rank of an index entry, and the bytes that break a tie.
+    Ranked(u64, &'k [u8]),
 }
 
-impl SortPrefix<'_> {
+impl<'k> SortPrefix<'k> {
+    #[inline]
+    pub(super) fn bytes(self) -> &'k [u8] {
+        match self {
+            Self::Unknown | Self::Number(_) => &[],
+            Self::Bytes(bytes) | Self::Ranked(_, bytes) => bytes,
+        }
+    }
+
     /// Returns an integer that never decreases as the key increases, among the keys that share `skipped` bytes.
     #[inline]
     pub(crate) fn abbreviate(self, skipped: usize) -> u128 {
         match self {
             Self::Unknown => 0,
             Self::Number(number) => number,
-            Self::Bytes(bytes) => {
-                let rest = bytes.get(skipped..).unwrap_or_default();
-                let first = rest.first_chunk().copied().unwrap_or_else(|| {
-                    let mut padded = [0; 16];
-                    padded[..rest.len()].copy_from_slice(rest);
-                    padded
-                });
-                u128::from_be_bytes(first)
-            }
+            Self::Bytes(bytes) => first_bytes(bytes, skipped),
+            Self::Ranked(rank, bytes) => u128::from(rank) << 64 | first_bytes(bytes, skipped) >> 64,
         }
     }
+}
+
+/// Returns the 16 bytes after the `skipped` ones as a big-endian integer, padded with zeros.
+#[inline]
+fn first_bytes(bytes: &[u8], skipped: usize) -> u128 {
+    let rest = bytes.get(skipped..).unwrap_or_default();
+    let first = rest.first_chunk().copied().unwrap_or_else(|| {
+        let mut padded = [0; 16];
+        padded[..rest.len()].copy_from_slice(rest);
+        padded
+    });
+    u128::from_be_bytes(first)
+}
+
+/// Returns the start of `left` with which `right` starts too, up to [`MAX_SKIPPED`] bytes.
+fn common_start<'k>(left: &'k [u8], right: &[u8]) -> &'k [u8] {
+    let pairs = left.iter().zip(right).take(MAX_SKIPPED);
+    &left[..pairs.take_while(|(left, right)| left == right).count()]
 }
 
 /// The sort prefixes of the separators of a branch.
@@ -52,23 +75,39 @@ pub(super) struct SortPrefixes {
 }
 
 impl SortPrefixes {
-    /// Stores the prefixes of `count` separators.
+    /// Updates the prefixes after the separators in `old` were replaced by those in `new`, which leaves `count`.
     ///
-    /// They ascend, except while patches are applied: a key may be inserted behind a greater one that is removed next.
-    /// That removal fills the prefixes again.
-    pub(super) fn fill<'k>(&mut self, count: usize, prefix_at: &dyn Fn(usize) -> SortPrefix<'k>) {
-        self.shared.clear();
-        let ends = count.checked_sub(1).map(|last| [0, last].map(prefix_at));
-        if let Some([SortPrefix::Bytes(first), SortPrefix::Bytes(last)]) = ends {
-            let pairs = first.iter().zip(last).take(MAX_SKIPPED);
-            let length = pairs.take_while(|(left, right)| left == right).count();
-            if length >= MIN_SKIPPED {
-                self.shared.extend(first[..length].iter().copied());
-            }
+    /// Reading a long key is a cache miss, so the other separators are read only if the shared bytes must change.
+    pub(super) fn splice<'k>(
+        &mut self,
+        old: Range<usize>,
+        mut new: Range<usize>,
+        count: usize,
+        prefix_at: &dyn Fn(usize) -> SortPrefix<'k>,
+    ) {
+        let starts_alike = |at| prefix_at(at).bytes().starts_with(&self.shared);
+        if new.len() < count && new.clone().all(starts_alike) {
+            let later = old.end..old.end + count - new.end;
+            self.abbreviations.copy_within(later, new.end);
+        } else {
+            self.find_shared(count, prefix_at);
+            new = 0..count;
         }
 
-        for at in 0..count {
+        for at in new {
             self.abbreviations[at] = prefix_at(at).abbreviate(self.shared.len());
+        }
+    }
+
+    fn find_shared<'k>(&mut self, count: usize, prefix_at: &dyn Fn(usize) -> SortPrefix<'k>) {
+        // The first and the last separator do not bound the others: bytes ascend only within a rank, and while patches
+        // are applied, a key may be inserted behind a greater one that is removed next.
+        let all = (0..count).map(|at| prefix_at(at).bytes());
+        let shared = all.reduce(common_start).unwrap_or_default();
+
+        self.shared.clear();
+        if shared.len() >= MIN_SKIPPED {
+            self.shared.extend(shared.iter().take(MAX_SKIPPED).copied());
         }
     }
 
@@ -83,6 +122,14 @@ impl SortPrefixes {
                     return Err(*bytes > *self.shared);
                 }
                 key.abbreviate(self.shared.len())
+            }
+            SortPrefix::Ranked(_, bytes) if bytes.starts_with(&self.shared) => {
+                key.abbreviate(self.shared.len())
+            }
+            // The key precedes or follows all separators of its rank.
+            SortPrefix::Ranked(rank, bytes) => {
+                let end = if *bytes > *self.shared { u64::MAX } else { 0 };
+                u128::from(rank) << 64 | u128::from(end)
             }
             SortPrefix::Number(_) | SortPrefix::Bytes(_) => whole,
         };

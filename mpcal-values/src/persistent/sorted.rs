@@ -116,11 +116,10 @@ impl<K: Key> Sorted<K> {
             );
 
         // A binary search would wait for one cache miss after another. These reads overlap.
-        let is_indirect =
-            matches!(prefix, SortPrefix::Bytes(bytes) if bytes.len() > size_of::<K>());
+        let is_indirect = prefix.bytes().len() > size_of::<K>();
         if is_indirect && self.0.len() >= MIN_UNCACHED_LEN {
             for (other, ()) in leaf.items::<(K, ())>() {
-                if let SortPrefix::Bytes([.., last]) = other.prefix() {
+                if let Some(last) = other.prefix().bytes().last() {
                     std::hint::black_box(*last);
                 }
             }
@@ -157,7 +156,8 @@ pub(super) fn separate<K: Key>(branch: &mut Branch, changed: Range<usize>) {
     // The first child has no separator.
     let first = changed.start.max(1);
     let later_count = branch.children.len() - changed.end;
-    keys.drain(first - 1..old_count - later_count);
+    let replaced = first - 1..old_count - later_count;
+    keys.drain(replaced.clone());
     keys.reserve_exact(changed.end - first);
     for index in first..changed.end {
         let (leaf, _) = branch.children[index].leaf_at(0);
@@ -165,7 +165,8 @@ pub(super) fn separate<K: Key>(branch: &mut Branch, changed: Range<usize>) {
     }
 
     let prefixes = &mut branch.sort_prefixes;
-    prefixes.fill(keys.len(), &|at| keys[at].0.prefix());
+    let inserted = first - 1..changed.end - 1;
+    prefixes.splice(replaced, inserted, keys.len(), &|at| keys[at].0.prefix());
 }
 
 /// Returns the leaf in which a key belongs, and its position. `count_passed` returns the number of separators in a

@@ -30,14 +30,15 @@ impl<K: Data, G: Data, const N: usize> Key for Entry<K, G, N> {
             return self.group.sort_prefix();
         }
 
-        let unsigned = |rank: &i64| u128::from(rank.abs_diff(i64::MIN));
+        let unsigned = |rank: &i64| rank.abs_diff(i64::MIN);
         let (high, low) = match (&self.ranks[..], self.element.sort_prefix()) {
             ([], prefix) => return prefix,
-            ([first, second, ..], _) => (unsigned(first), unsigned(second)),
+            ([first, second, ..], _) => (unsigned(first), unsigned(second).into()),
+            ([only], SortPrefix::Bytes(bytes)) => return SortPrefix::Ranked(unsigned(only), bytes),
             ([only], SortPrefix::Number(number)) => (unsigned(only), number.min(u64::MAX.into())),
-            ([only], prefix) => (unsigned(only), prefix.abbreviate(0) >> 64),
+            ([only], SortPrefix::Unknown | SortPrefix::Ranked(..)) => (unsigned(only), 0),
         };
-        SortPrefix::Number(high << 64 | low)
+        SortPrefix::Number(u128::from(high) << 64 | low)
     }
 }
 

@@ -65,6 +65,42 @@ fn compare<K: Data>(id: u64, key: fn(i64) -> K) {
     }
 }
 
+#[test]
+fn entries_of_one_rank_keep_the_order_of_their_strings() {
+    // Most keys share a long start. The rare ones precede it, follow it, or are a part of it.
+    let key = |n: u32| match n % 97 {
+        0 => Str::from(format!("/a/{n}")),
+        1 => Str::from(format!("/z/{n}")),
+        2 => Str::from(&"/sessions/customers/eu/"[..n as usize % 23]),
+        _ => Str::from(format!("/sessions/customers/eu/{:012}", n % 5_000)),
+    };
+    let mut rng = fastrand::Rng::with_seed(1);
+    let mut entries = Sorted::new();
+    let mut expected = Vec::new();
+
+    for _ in 0..30_000 {
+        let entry = Entry {
+            group: (),
+            ranks: [rng.i64(-2..3) * rng.i64(0..3)],
+            element: key(rng.u32(..)),
+        };
+        let found = entries.search(&entry);
+        assert_eq!(found, expected.binary_search(&entry));
+
+        match found {
+            Ok(at) => {
+                entries.remove(at);
+                expected.remove(at);
+            }
+            Err(at) => {
+                entries.insert(at, entry.clone());
+                expected.insert(at, entry);
+            }
+        }
+    }
+    assert!(expected.len() > 5_000);
+}
+
 fn priority(job: &(i64, i64), (): &()) -> Eval<Option<((), [i64; 1])>> {
     Ok(Some(((), [job.1])))
 }
