@@ -112,10 +112,13 @@ impl From<TimedOut> for std::io::Error {
 /// # Errors
 /// Returns [`TimedOut`] if `future` does not complete in time.
 pub async fn timeout<T>(limit: Duration, future: impl Future<Output = T>) -> Result<T, TimedOut> {
+    // Unlike `sleep`, this timer needs no allocation.
+    let deadline = after(limit);
+    let timer = tokio::time::sleep_until(with(|host| host.runtime_clock(deadline)));
     tokio::select! {
         biased;
         value = future => Ok(value),
-        () = sleep(limit) => Err(TimedOut),
+        () = timer => Err(TimedOut),
     }
 }
 

@@ -14,28 +14,20 @@ use crate::resource::local::waiters::Waiters;
 /// peer's list of outboxes. The connection's task registers its waker while polling. Other tasks call
 /// [`wait_until`](Self::wait_until).
 pub(super) struct MailboxNotify {
-    ready: Mutex<ReadyList>,
+    ready: Mutex<Vec<u32>>,
+    /// One flag for each mailbox, which is `true` while it is listed in `ready`. The flags change under that lock.
+    is_listed: Box<[AtomicBool]>,
     connection: AtomicWaker,
     waiters: Waiters,
     wants_reconnect: AtomicBool,
 }
 
-struct ReadyList {
-    positions: Vec<u32>,
-    /// One flag for each mailbox, which is `true` if the mailbox is already listed in `positions`. The flags keep that
-    /// list free of duplicates.
-    is_listed: Vec<bool>,
-}
-
 impl MailboxNotify {
     /// Creates a notifier for a list of mailboxes. `positions` is the length of that list.
     pub(super) fn new(positions: usize) -> Self {
-        let ready = Mutex::new(ReadyList {
-            positions: Vec::new(),
-            is_listed: vec![false; positions],
-        });
         Self {
-            ready,
+            ready: Mutex::default(),
+            is_listed: (0..positions).map(|_| AtomicBool::new(false)).collect(),
             connection: AtomicWaker::new(),
             waiters: Waiters::default(),
             wants_reconnect: AtomicBool::new(false),
@@ -44,15 +36,21 @@ impl MailboxNotify {
 
     /// Records that a mailbox has messages to send or to acknowledge, and wakes the waiting tasks. `position` is the
     /// mailbox's index in its list of inboxes or outboxes.
+    ///
+    /// The caller must have changed the mailbox under the lock that the connection takes to inspect it.
     pub(super) fn mark_ready(&self, position: u32) {
-        {
-            let mut ready = self.ready.lock();
-            let ready = &mut *ready;
-            if !std::mem::replace(&mut ready.is_listed[position as usize], true) {
-                ready.positions.push(position);
-            }
+        // A connection has been woken for a listed mailbox, and a new one inspects them all. The task that opens a
+        // connection must still be woken, because the last one may have closed.
+        let is_listed = &self.is_listed[position as usize];
+        if is_listed.load(Ordering::SeqCst) {
+            return self.waiters.wake();
         }
-        // Wake even if the position was already listed, because the connection that was woken then may have closed.
+
+        let mut ready = self.ready.lock();
+        if !is_listed.swap(true, Ordering::SeqCst) {
+            ready.push(position);
+        }
+        drop(ready);
         self.wake();
     }
 
@@ -86,9 +84,8 @@ impl MailboxNotify {
     /// are appended to `positions`, without duplicates.
     pub(super) fn take_ready(&self, positions: &mut Vec<u32>) {
         let mut ready = self.ready.lock();
-        let ready = &mut *ready;
-        for position in ready.positions.drain(..) {
-            ready.is_listed[position as usize] = false;
+        for position in ready.drain(..) {
+            self.is_listed[position as usize].store(false, Ordering::SeqCst);
             if !positions.contains(&position) {
                 positions.push(position);
             }
