@@ -30,6 +30,11 @@ fn with_options(block: &str, options: Options) -> Compilation {
     )
 }
 
+/// Returns the compilation of the module `m`.
+fn module(text: &str) -> Compilation {
+    Compilation::new(Source::new("m.tla", text), &|_| None, Options::default())
+}
+
 fn codes(model: &Compilation) -> Vec<&'static str> {
     model
         .diagnostics()

@@ -57,7 +57,7 @@ fn edited(old: &str, new: &str) -> String {
 
 #[test]
 fn the_checker_treats_a_history_variable_as_any_other() {
-    let plain = edited("\\* @history", "");
+    let plain = edited("\\* @history: unstored;", "");
     for route in ["", "--as-tla"] {
         let verify = format!("verify {route} relay.tla");
         let counts = |model| {
@@ -80,7 +80,7 @@ fn it_ties_no_processes_together_and_survives_a_crash() {
     project(RELAY, bounded).expect(&format!("{verify} --crashes 1"), 0, PASSED);
     project(RELAY, bounded).expect(&format!("{verify} --lost-disks 1"), 0, PASSED);
 
-    let (status, text) = project(&edited("\\* @history", ""), bounded).run(verify);
+    let (status, text) = project(&edited("\\* @history: unstored;", ""), bounded).run(verify);
     assert!(status != Some(0) && text.contains("`log`"), "{text}");
 }
 
@@ -119,7 +119,7 @@ CONSTANT Tag
   import restart;
   archetype Worker(ref count[_]) { work: await count[self] < 2; count[self] := count[self] + 1; again: restart(); }
   variables
-    \* @history
+    \* @history: unstored;
     count = <<0>>;
   process (worker = 1) == instance Worker(ref count[_]);
 } *)
@@ -140,7 +140,7 @@ fn generated_code_is_that_of_the_model_without_it() {
         r" || seen := seen \cup {<<count, sent[from]>>}",
         ", ref log",
         ", ref sent, ref seen",
-        "\\* @history",
+        "\\* @history: unstored;",
         "log = <<>>,",
         "\\* @type: Set(<<Int, Int>>);",
         "seen = {},",
@@ -220,7 +220,10 @@ fn any_other_use_is_an_error_at_its_place() {
 
 #[test]
 fn a_misplaced_annotation_is_reported_but_a_heading_is_not() {
-    let misplaced = edited("  variables count", "  \\* @history\n  variables count");
+    let misplaced = edited(
+        "  variables count",
+        "  \\* @history: unstored;\n  variables count",
+    );
     project(&misplaced, "").expect("check relay.tla", 0, "`@history` has no effect");
 
     let heading = edited(

@@ -33,10 +33,10 @@ CONSTANT Tag
   }
 
   variables
-    \* @history
+    \* @history: unstored;
     log = <<>>,
     \* @type: Set(<<Int, Int>>);
-    \* @history
+    \* @history: unstored;
     seen = {},
     net = [id \in 1..3 |-> <<>>],
     sent = [id \in 1..2 |-> 0];

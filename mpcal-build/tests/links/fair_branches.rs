@@ -16,7 +16,7 @@ EXTENDS Naturals, Sequences, TLC
 (* --mpcal M {{
   import Timer;
   macro Finish() {{
-    \* @fair
+    \* @fair: branches;
     either {{ n := 1 - n; }} or {{ done := TRUE; }};
   }}
   procedure Restart(ref alarm) {{ restart: alarm := TRUE; return; }}
@@ -34,14 +34,14 @@ Finishes == <>done
     let model = if body.contains("Finish()") {
         model
     } else {
-        model.replacen("\\* @fair", "", 1)
+        model.replacen("\\* @fair: branches;", "", 1)
     };
     Project::new(&[("m.tla", &model), ("m.cfg", "PROPERTY Finishes")])
 }
 
 /// Returns a body that repeats the annotated `either` with these `branches`.
 fn looping(branches: &str) -> String {
-    format!("a: while (TRUE) {{\n\\* @fair\neither {branches}; }};")
+    format!("a: while (TRUE) {{\n\\* @fair: branches;\neither {branches}; }};")
 }
 
 fn resend(model: &str) -> Project {
@@ -51,7 +51,7 @@ fn resend(model: &str) -> Project {
 
 #[test]
 fn a_retransmitting_branch_does_not_starve_a_receiving_one() {
-    let unfair = RESEND.replace("@fair", "");
+    let unfair = RESEND.replace("@fair: branches;", "");
     for route in ROUTES {
         let verify = format!("verify {route} resend.tla");
         resend(RESEND).expect(&verify, 0, PASSED);
@@ -61,7 +61,7 @@ fn a_retransmitting_branch_does_not_starve_a_receiving_one() {
 
 #[test]
 fn the_annotation_changes_neither_the_states_nor_the_generated_code() {
-    let [fair, unfair] = [RESEND.to_owned(), RESEND.replace("@fair", "")].map(|model| {
+    let [fair, unfair] = [RESEND.to_owned(), RESEND.replace("@fair: branches;", "")].map(|model| {
         let project = resend(&model);
         fs::write(
             project.path("resend.cfg"),
@@ -77,7 +77,10 @@ fn the_annotation_changes_neither_the_states_nor_the_generated_code() {
 
         // The generated file quotes the model's comments.
         let rust = project.expect("rust resend.tla", 0, "MODEL_HASH");
-        (counts, rust.replace("@fair", "").replace(" \n", "\n"))
+        (
+            counts,
+            rust.replace("@fair: branches;", "").replace(" \n", "\n"),
+        )
     });
     assert_eq!(fair, unfair);
 }
@@ -91,8 +94,8 @@ fn a_branch_that_is_enabled_at_every_visit_is_taken() {
         &looping(
             "{ with (k \\in 0..2) { n := k; }; } or { await timer; done := TRUE; timer := TRUE; }",
         ),
-        "\\* @fair\na: either { goto b; } or { goto c; }; b: goto a; c: done := TRUE;",
-        "\\* @fair\na: while (TRUE) { await timer; either { n := 1 - n; } or { done := TRUE; }; };",
+        "\\* @fair: branches;\na: either { goto b; } or { goto c; }; b: goto a; c: done := TRUE;",
+        "\\* @fair: branches;\na: while (TRUE) { await timer; either { n := 1 - n; } or { done := TRUE; }; };",
         "a: while (TRUE) { Finish(); };",
         "a: while (TRUE) { either { n := 1 - n; } or { Finish(); }; };",
         "a: while (TRUE) { if (n = 0 \\/ 1 \\div n = 1) { Finish(); }; };",

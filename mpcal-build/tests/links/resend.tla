@@ -12,7 +12,7 @@ EXTENDS Naturals, Sequences, TLC
   {
     wait:
       while (pending # <<>>) {
-        \* @fair
+        \* @fair: branches;
         either {
           await timer;
           batch[0] := pending;

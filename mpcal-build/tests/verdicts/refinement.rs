@@ -139,39 +139,3 @@ fn a_stale_translation_of_the_original_is_reported() {
         );
     }
 }
-
-#[test]
-fn a_note_above_anything_else_is_reported() {
-    let model = MODEL.replace(
-        "  variables sum",
-        "  \\* @violation: Misplaced.\n  variables sum",
-    );
-    let model = model.replace("EXTENDS", "\\* @edition: 2;\nEXTENDS");
-    let project = Project::new(&[("Model.tla", &model)]);
-    let text = project.expect("check Model.tla", 0, "`@violation` has no effect");
-    assert_eq!(text.matches("[ignored-annotation]").count(), 1, "{text}");
-}
-
-#[test]
-fn prose_of_the_first_edition_passes_a_strict_check() {
-    let prose = r"
-  \* @history 2019: first version
-  \* @violates the lock;
-  \* @violation: see Section 3
-  archetype";
-    let project = Project::new(&[("Model.tla", &MODEL.replace("\n  archetype", prose))]);
-    let text = project.expect("check --deny strict Model.tla", 0, "");
-    assert!(!text.contains("has no effect"), "{text}");
-}
-
-#[test]
-fn tlc_leaves_the_original_untouched() {
-    let project = project("", "SPECIFICATION Spec PROPERTY Refinement");
-    fs::write(project.path("empty.jar"), "").unwrap();
-
-    // TLC cannot start, but every translation comes before that.
-    let (_, output) = project.run("tlc --tlc-jar empty.jar Root.tla");
-    let text = |name| fs::read_to_string(project.path(name)).unwrap();
-    assert!(text("Model.tla").contains("BEGIN TRANSLATION"), "{output}");
-    assert_eq!(text("Original.tla"), ORIGINAL);
-}

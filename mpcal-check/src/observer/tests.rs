@@ -429,7 +429,7 @@ fn only_a_property_that_reads_a_history_variable_is_refused() {
         (* --mpcal M {
           archetype Watcher(ref level, ref seen) { watch: seen := seen \cup {level}; }
           variables level = 0,
-            \* @history
+            \* @history: unstored;
             seen = {};
           process (watcher = 1) == instance Watcher(ref level, ref seen);
         } *)

@@ -81,14 +81,14 @@ pub(super) fn mentions_in(file: &Source, bytes: Range<usize>) -> impl Iterator<I
     })
 }
 
-/// Returns each `@violation` of `file` that is directly above a definition without parameters, with that name.
-pub(crate) fn violations(file: &Source) -> impl Iterator<Item = (Span, Span)> + '_ {
+/// Returns the name of each definition of `file` that has no parameters, and a `@violation` directly above it.
+pub(crate) fn violations(file: &Source) -> impl Iterator<Item = Span> + '_ {
     VIOLATION
         .find(file)
         .filter_map(|Annotation { mention, .. }| {
             let name = VIOLATION.declaration_of(&mention)?;
             let rest = file.text[file.range(name).end..].trim_start();
-            rest.starts_with("==").then_some((mention.span, name))
+            rest.starts_with("==").then_some(name)
         })
 }
 

@@ -17,7 +17,7 @@ pub fn violation_note(sources: &Sources, root: &Source, property: &str) -> Optio
     let mut definitions = visible_files(sources, root)
         .into_iter()
         .flat_map(violations);
-    let (_, name) = definitions.find(|(_, name)| sources.slice(*name) == property)?;
+    let name = definitions.find(|name| sources.slice(*name) == property)?;
     let annotation = VIOLATION.above(sources, name)?;
 
     let lines = annotation.argument.lines();

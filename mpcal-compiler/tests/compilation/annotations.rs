@@ -1,4 +1,4 @@
-//! Tests that text in a string is no annotation.
+//! Tests that neither text in a string nor prose is an annotation.
 
 use mpcal_compiler::{Compilation, Options, Source};
 
@@ -47,5 +47,70 @@ fn text_in_a_string_has_no_effect() {
             outcome(&format!("Hint == \"(* {text} *)\"")) == plain,
             "{text}"
         );
+    }
+}
+
+/// Returns a model of the given `edition` with `comment` above a definition, an `either` and a global variable.
+fn commented(edition: u8, comment: &str) -> Compilation {
+    let text = format!(
+        r"---- MODULE m ----
+\* @edition: {edition};
+\* {comment}
+Hint == TRUE
+(* --mpcal M {{
+  archetype A(ref last) {{
+    a:
+      \* {comment}
+      either {{ last := 1; }} or {{ last := 2; }};
+  }}
+  variables
+    \* {comment}
+    last = 0;
+  fair process (p = 1) == instance A(ref last);
+}} *)
+===="
+    );
+    super::module(&text)
+}
+
+#[test]
+fn the_words_of_newer_annotations_stay_prose() {
+    for edition in [1, 2] {
+        for prose in [
+            "@history",
+            "@history;",
+            "@history: 2019;",
+            "@historical",
+            "@fair",
+            "@fair;",
+            "@fair: yes;",
+            "@violation: Section 3",
+            "@violates the lock;",
+            "@unindexed",
+            "@indexed: last;",
+        ] {
+            let model = commented(edition, prose);
+            assert_eq!(model.report(false), "", "{prose}");
+            assert!(!model.has_history(), "{prose}");
+            assert!(!model.has_fair_branches(), "{prose}");
+        }
+    }
+}
+
+#[test]
+fn the_fixed_word_makes_an_annotation() {
+    assert!(commented(1, "@history: unstored;").has_history());
+    assert!(commented(1, "@fair: branches;").has_fair_branches());
+}
+
+#[test]
+fn a_fixed_word_with_other_punctuation_is_reported() {
+    for attempt in [
+        "@history: unstored",
+        "@history unstored;",
+        "@fair:branches;",
+    ] {
+        let codes = super::codes(&commented(1, attempt));
+        assert_eq!(codes, ["ignored-annotation"; 3], "{attempt}");
     }
 }

@@ -7,15 +7,14 @@ use std::collections::HashSet;
 
 use super::{opaque, open, resource, specialize};
 use crate::base::diagnostic::{nearest, Diagnostic, Diagnostics};
-use crate::base::edition::Edition;
 use crate::base::source::{Source, Sources, Span};
 use crate::front::imports::Libraries;
 use crate::front::{crashes, edition};
 use crate::ir::resolved::Model;
 use crate::syntax::annotations::keywords::{
-    Claim, Keyword, CONTRACT, EDITION, HISTORY, KEYWORDS, SPECIALIZE, VIOLATION,
+    clause, Claim, Keyword, CONTRACT, EDITION, HISTORY, KEYWORDS, SPECIALIZE,
 };
-use crate::syntax::annotations::{mentions, violations, Mention};
+use crate::syntax::annotations::{mentions, Mention};
 use crate::syntax::ast::Block;
 use crate::syntax::{contract, has_block};
 
@@ -40,13 +39,7 @@ pub(crate) fn warn(
     claims.extend(open_sets.iter().filter(|it| it.1).map(|(span, _)| span));
     claims.extend(specialize::claims(sources, &imported));
     let history = model.history.iter().map(|id| model.variable(*id).span);
-    claims.extend(history.filter_map(|name| Some(HISTORY.above(sources, name)?.marker)));
-
-    // These words were ordinary prose in released models, whose builds deny this warning as a part of `strict`.
-    let is_first_edition = Edition::of(sources) == Edition::First;
-    let is_reserved = |Attempt { keyword, .. }: &Attempt<'_>| {
-        !(is_first_edition && [HISTORY.marker, VIOLATION.marker].contains(&keyword.marker))
-    };
+    claims.extend(history.filter_map(|name| Some(HISTORY.above(sources, name)?.mention.span)));
 
     for file in sources.files() {
         // The annotations of another model are checked when that model is compiled.
@@ -58,11 +51,9 @@ pub(crate) fn warn(
         claims.extend(contract::claims(file));
         claims.extend(crashes::claims(file, is_compiled));
         claims.extend(resource::claims(file));
-        claims.extend(violations(file).map(|(mention, _)| mention));
         claims.extend(super::claims(file, model, block.span));
 
-        let attempts = unclaimed(file, &claims, block.span);
-        for attempt in attempts.into_iter().filter(is_reserved) {
+        for attempt in unclaimed(file, &claims, block.span) {
             let Attempt { mention, keyword } = attempt;
             let mut warning = attempt.warning();
             if open_sets.contains(&(mention.span, false)) {
@@ -100,10 +91,7 @@ fn unclaimed<'s>(file: &'s Source, claims: &HashSet<Span>, block: Span) -> Vec<A
         let is_unrelated = keyword.marker == CONTRACT.marker
             && !(attempt.is_spelt_correctly() && mention.after.trim().is_empty())
             && mention.mapping_macro().is_none();
-
-        // The header of a file may use `@history` as a heading.
-        let is_heading = keyword.marker == HISTORY.marker && !in_block;
-        !is_unrelated && !is_heading && !attempt.is_prose(describes_another)
+        !is_unrelated && !attempt.is_prose(describes_another)
     });
     ignored
 }
@@ -114,7 +102,14 @@ struct Attempt<'s> {
     keyword: &'static Keyword,
 }
 
-/// Returns the keyword that `word` spells or misspells.
+/// Returns the keyword whose name and fixed word `mention` has, with any punctuation. The name alone is prose.
+fn keyword_with_word(mention: &Mention<'_>) -> Option<&'static Keyword> {
+    let value = clause(mention.after).trim_start_matches([':', ' ']);
+    let mut keywords = KEYWORDS.iter().copied();
+    keywords.find(|keyword| keyword.name() == mention.word && keyword.fixed_word() == Some(value))
+}
+
+/// Returns the keyword without a fixed word that `word` spells or misspells.
 fn resembled_keyword(word: &str) -> Option<&'static Keyword> {
     /// The length of a common prefix that identifies an annotation, as in `@durability`.
     const STEM_LENGTH: usize = 5;
@@ -128,7 +123,8 @@ fn resembled_keyword(word: &str) -> Option<&'static Keyword> {
                 .is_some_and(|stem| word.starts_with(stem))
     };
 
-    let is_checked = |keyword: &&Keyword| keyword.claim != Claim::Unchecked;
+    let is_checked =
+        |keyword: &&Keyword| keyword.claim != Claim::Unchecked && keyword.fixed_word().is_none();
     let checked = || KEYWORDS.iter().copied().filter(is_checked);
     checked().find(has_stem).or_else(|| {
         // A word that lacks the initial is another word, such as `@mutable`.
@@ -151,7 +147,8 @@ impl<'s> Attempt<'s> {
             return None;
         }
 
-        let keyword = resembled_keyword(mention.word.trim_start())?;
+        let keyword =
+            keyword_with_word(&mention).or_else(|| resembled_keyword(mention.word.trim_start()))?;
         Some(Self { mention, keyword })
     }
 
@@ -211,6 +208,8 @@ impl<'s> Attempt<'s> {
             warning.because("`:` must follow directly")
         } else if !self.mention.is_first_word() {
             warning.because("it is inside a sentence")
+        } else if self.keyword.fixed_word().is_some() && !self.mention.after.starts_with(example) {
+            warning.because(format!("the annotation is spelt `@{name}{example}`"))
         } else {
             warning.because("it applies to nothing here")
         }

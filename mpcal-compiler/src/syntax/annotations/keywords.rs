@@ -2,6 +2,9 @@
 //!
 //! The rules differ in details, and must not be unified. If a comment starts or stops counting as `@durable` or
 //! `@edition`, a released model stores other data. With `@crashes` or `@pin`, its verdict describes another system.
+//!
+//! A released model may use any other word in its prose. A new annotation that changes a model's meaning therefore has a
+//! [fixed word](Keyword::fixed_word), and any other new one is [`Claim::Unchecked`].
 
 use super::Mention;
 
@@ -24,7 +27,7 @@ pub(crate) enum Claim {
     All,
     /// Those that their pass lists, because the effect depends on the file or on the declaration.
     ByPass,
-    /// The keyword belongs to the prover or has a warning of its own, and is never reported.
+    /// The keyword is never reported. It belongs to the prover, or is prose in a released model that denies warnings.
     Unchecked,
 }
 
@@ -37,35 +40,41 @@ macro_rules! keywords {
 }
 
 keywords! {
-    CONTRACT:   "@contract",   whole_line_comment, ByPass,    "",                    "directly above a mapping macro";
-    CRASHES:    "@crashes",    crashes,            ByPass,    ": 1;",                "in the model or its configuration";
-    DEFAULT:    "@default:",   rest_of_line,       All,       ": retries = 0;",      "in the model";
-    DURABLE:    "@durable",    durable,            ByPass,    "",                    "directly above a variable or an archetype";
-    EDITION:    "@edition:",   edition,            ByPass,    ": 2;",                "in the model's file";
-    FAIR:       "@fair",       alone_on_line,      Unchecked, "",                    "directly above an `either`";
-    GHOST:      "@ghost",      proof_names,        Unchecked, ": history;",          "in the configuration";
-    HISTORY:    "@history",    whole_line_comment, ByPass,    "",                    "directly above a global variable";
-    RESOURCE:   "@resource:",  first_on_line,      ByPass,    ": some_crate::Type;", "directly above a mapping macro";
-    OPEN:       "@open",       alone_on_line,      ByPass,    "",                    "directly above a constant";
-    PIN:        "@pin",        proof_names,        Unchecked, ": N;",                "in the configuration";
-    RUST:       "@rust:",      rust,               ByPass,    ": Bytes;",            "directly above a constant";
-    SMALL:      "@small:",     names,              All,       ": votes;",            "in the model";
-    SPECIALIZE: "@specialize", final_comment,      ByPass,    "",                    "in the model's file";
-    TYPE:       "@type:",      anywhere,           ByPass,    ": Int;",              "directly above a declaration";
-    TYPE_ALIAS: "@typeAlias:", anywhere,           All,       ": id = Int;",         "in the model";
-    UNINDEXED:  "@unindexed:", names,              All,       ": jobs;",             "in the model";
-    VIOLATION:  "@violation:", first_on_line,      ByPass,    ": The lock is lost.", "directly above an invariant or a property";
+    CONTRACT:   "@contract",           whole_line_comment, ByPass,    "",                    "directly above a mapping macro";
+    CRASHES:    "@crashes",            crashes,            ByPass,    ": 1;",                "in the model or its configuration";
+    DEFAULT:    "@default:",           rest_of_line,       All,       ": retries = 0;",      "in the model";
+    DURABLE:    "@durable",            durable,            ByPass,    "",                    "directly above a variable or an archetype";
+    EDITION:    "@edition:",           edition,            ByPass,    ": 2;",                "in the model's file";
+    FAIR:       "@fair: branches;",    alone_on_line,      All,       ": branches;",         "directly above an `either`";
+    GHOST:      "@ghost",              proof_names,        Unchecked, ": history;",          "in the configuration";
+    HISTORY:    "@history: unstored;", whole_line_comment, ByPass,    ": unstored;",         "directly above a global variable";
+    RESOURCE:   "@resource:",          first_on_line,      ByPass,    ": some_crate::Type;", "directly above a mapping macro";
+    OPEN:       "@open",               alone_on_line,      ByPass,    "",                    "directly above a constant";
+    PIN:        "@pin",                proof_names,        Unchecked, ": N;",                "in the configuration";
+    RUST:       "@rust:",              rust,               ByPass,    ": Bytes;",            "directly above a constant";
+    SMALL:      "@small:",             names,              All,       ": votes;",            "in the model";
+    SPECIALIZE: "@specialize",         final_comment,      ByPass,    "",                    "in the model's file";
+    TYPE:       "@type:",              anywhere,           ByPass,    ": Int;",              "directly above a declaration";
+    TYPE_ALIAS: "@typeAlias:",         anywhere,           All,       ": id = Int;",         "in the model";
+    UNINDEXED:  "@unindexed:",         names,              Unchecked, ": jobs;",             "in the model";
+    VIOLATION:  "@violation:",         first_on_line,      Unchecked, ": The lock is lost.", "directly above an invariant or a property";
 }
 
 impl Keyword {
     /// Returns the marker without its punctuation.
     pub(crate) fn name(&self) -> &'static str {
-        self.marker.trim_matches(['@', ':'])
+        let name = self.marker.trim_start_matches('@');
+        name.split_once(':').map_or(name, |(name, _)| name)
+    }
+
+    /// Returns the word that sets a marker such as `@fair: branches;` apart from prose.
+    pub(crate) fn fixed_word(&self) -> Option<&'static str> {
+        self.marker.split_once(": ")?.1.strip_suffix(';')
     }
 }
 
 /// Returns `text` up to a `;`, or to the end of its line or comment.
-pub(super) fn clause(text: &str) -> &str {
+pub(crate) fn clause(text: &str) -> &str {
     let end = text.find([';', '\n', '*']).unwrap_or(text.len());
     text[..end].trim_end()
 }

@@ -91,7 +91,7 @@ fn variables(algorithm: &Algorithm, roles: &Roles, names: &FreshNames, edits: &m
                 };
                 edits.insert(
                     variable.name.span.start,
-                    format!("{line_break}\\* @history\n"),
+                    format!("{line_break}\\* @history: unstored;\n"),
                 );
             }
             (Some(Role::MessageSet { seen }), _) => {

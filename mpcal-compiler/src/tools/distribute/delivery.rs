@@ -233,7 +233,7 @@ impl<'a> Delivery<'_, 'a> {
             .is_some_and(|it| it.fairness != Fairness::Unfair);
         let mut procedures = self.algorithm().block.procedures.iter();
         if is_fair && !procedures.any(|it| contains(it.whole, span)) {
-            "\\* @fair\n"
+            "\\* @fair: branches;\n"
         } else {
             ""
         }
