@@ -37,6 +37,7 @@ mod custom_inboxes;
 mod definition;
 mod embedded;
 mod error;
+mod exits;
 mod health;
 mod identity;
 #[cfg(feature = "deploy")]

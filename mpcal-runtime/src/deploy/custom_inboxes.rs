@@ -4,7 +4,7 @@
 //! startup for a process that would read an inbox on another node. A survey cannot know which resource a binding
 //! returns, so these inboxes do not tie processes to one node, as those of a standard link do.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::error::{Error, Result};
 use super::links::is_match;
@@ -19,6 +19,8 @@ pub(super) struct CustomInboxes {
     /// The domain of the variable, if a read takes something from it and a node can evaluate the domain.
     pub(super) indices: Option<Vec<Value>>,
     pub(super) readers: Vec<Reader>,
+    /// The other processes that may look at any inbox, for example at its length.
+    pub(super) observers: BTreeSet<usize>,
 }
 
 /// The reads of one parameter of a process.
@@ -101,6 +103,23 @@ impl Plan {
 
         best.into_iter()
             .map(|(index, (.., process))| (index, process))
+            .collect()
+    }
+
+    /// Returns the processes that may read the inbox of `variable` at `index`, or its length.
+    pub(super) fn custom_readers(&self, variable: &str, index: &Value) -> BTreeSet<usize> {
+        let Some(inboxes) = self.custom_inboxes.get(variable) else {
+            return BTreeSet::new();
+        };
+
+        let may_read = |reader: &&Reader| {
+            reader.reads.fixed.contains(index) || reader.reads.may_compute(index)
+        };
+        let readers = inboxes.readers.iter().filter(may_read);
+        let observers = inboxes.observers.iter().copied();
+        readers
+            .map(|reader| reader.process)
+            .chain(observers)
             .collect()
     }
 }

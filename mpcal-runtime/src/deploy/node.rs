@@ -14,6 +14,7 @@ use tokio::task::JoinSet;
 
 use super::cluster::{AnyCluster, NodeSpec, ResourceSettings};
 use super::error::{list, BoxError, Error, Result};
+use super::exits;
 use super::health::Health;
 use super::identity::{self, Gatekeeper};
 use super::links::DurableLink;
@@ -829,6 +830,8 @@ impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
     /// Returns reliable [mailboxes](Self::mailboxes) whose inboxes have the order of a single queue, because
     /// [sends are synchronous](crate::resource::MailboxesBuilder::synchronous).
     ///
+    /// The messages for a process that has terminated are discarded, also after its node has exited.
+    ///
     /// # Errors
     /// Fails in the same cases as [`mailboxes`](Self::mailboxes).
     pub fn synchronous_mailboxes<K: Data, M: Data>(&self) -> Result<Mailboxes<K, M>> {
@@ -852,12 +855,13 @@ impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
                 core.plan.describe(self.target.process)
             ));
         }
-        core.mailboxes(
-            self.target.channel(),
-            delivery,
-            is_synchronous,
-            &self.settings(),
-        )
+
+        let variable = self.target.channel();
+        let mailboxes = core.mailboxes(variable, delivery, is_synchronous, &self.settings())?;
+        if is_synchronous {
+            exits::watch(&self.process.node.core, variable, mailboxes.erased())?;
+        }
+        Ok(mailboxes)
     }
 
     /// Returns a failure detector for the processes `ids`.

@@ -10,7 +10,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, Notify};
 
 use crate::host;
 use crate::txn::explanation::{BlockedPath, Detail, Explanation};
@@ -67,6 +67,7 @@ pub(crate) struct Probe {
     pub(crate) alarm: Arc<Notifier>,
     is_requested: AtomicBool,
     state: Mutex<ProbeState>,
+    ended: Notify,
 }
 
 #[derive(Default)]
@@ -141,6 +142,22 @@ impl Probe {
         self.is_requested.store(has_requests, Ordering::SeqCst);
     }
 
+    /// Returns `true` if the archetype has terminated.
+    pub(crate) fn is_done(&self) -> bool {
+        self.state.lock().end == Some(Activity::Done)
+    }
+
+    /// Waits until the archetype has terminated. Never completes if it fails or is stopped.
+    pub(crate) async fn done(&self) {
+        loop {
+            let ended = self.ended.notified();
+            if self.is_done() {
+                return;
+            }
+            ended.await;
+        }
+    }
+
     /// Answers all open and future requests with `activity`.
     pub(crate) fn end(&self, activity: Activity) {
         let mut state = self.state.lock();
@@ -149,5 +166,7 @@ impl Probe {
         for (_, request) in std::mem::take(&mut state.requests) {
             drop(request.send(activity.into()));
         }
+        drop(state);
+        self.ended.notify_waiters();
     }
 }

@@ -29,5 +29,6 @@ mod shortages;
 mod signed;
 mod starvation;
 mod stepper;
+mod terminated_receivers;
 mod versions;
 mod wakeups;

@@ -14,6 +14,11 @@ impl Usage {
             ..Reads::default()
         });
         let Some(reads) = self.reads.clone().or(observed) else {
+            // The generated code declares reads only for a global variable that the process changes.
+            if !self.is_written || self.target.variable.is_none() {
+                let inboxes = plan.custom_inboxes.entry(self.target.channel());
+                inboxes.or_default().observers.insert(self.target.process);
+            }
             return;
         };
 

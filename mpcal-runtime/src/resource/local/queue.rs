@@ -411,6 +411,19 @@ impl AnyQueue {
         }
     }
 
+    /// Consumes and drops every message, and never completes.
+    pub(in crate::resource) async fn discard_messages(&self) {
+        loop {
+            let first_marks = || Some(self.state.lock().messages.front()?.marks.clone());
+            let marks = self.waiters.until(first_marks).await;
+            marks.flushed().await;
+            self.try_take(&mut *self.empty_slot());
+
+            // A sender on another thread can keep the queue from ever being empty.
+            tokio::task::yield_now().await;
+        }
+    }
+
     /// Consumes the first message outside a critical section, and moves it to `slot`. Returns `false` if the queue
     /// is empty, or if the message depends on log records that are not on disk yet.
     pub(in crate::resource) fn try_take(&self, slot: &mut dyn Any) -> bool {

@@ -139,6 +139,9 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
     /// A step that sends to another node takes a round trip, during which no other step can commit with the variables
     /// that it uses. It fails if it also sends a second message, reads the length of a synchronous mailbox, or writes
     /// durable state. If the connection breaks, the step waits for a new one, or until the receiver's port is closed.
+    ///
+    /// Only a [generated node](crate::deploy) tells its peers that its processes have terminated. With mailboxes from
+    /// this builder, a send to a receiver that has exited blocks until it runs again.
     pub fn synchronous(mut self) -> Self {
         self.settings.synchronous();
         self

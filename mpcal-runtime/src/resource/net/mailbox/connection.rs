@@ -627,6 +627,7 @@ impl SendHalf {
                 Some(remote_position) => {
                     let refused = |reason| io::Error::new(io::ErrorKind::ConnectionRefused, reason);
                     outbox.check(points[remote_position]).map_err(refused)?;
+                    outbox.record_session(remote.session);
                     outbox.resume(
                         points[remote_position],
                         remote.max_frame as usize,

@@ -98,7 +98,15 @@ impl Endpoint {
             }
             let before = peer.progress();
             let start = host::now();
+            peer.record_attempt();
             if let Err(error) = self.connect_once(link, first_address, send_guard).await {
+                // The refusal was a synchronous send's receipt, so the next send must not wait for a backoff.
+                if peer.record_failed_attempt() {
+                    failures = 0;
+                    tokio::task::yield_now().await;
+                    continue;
+                }
+
                 let explained = transport::explain(&error, &self.config);
                 peer.record_failure(start, explained.as_ref().unwrap_or(&error).to_string());
                 peer.connection_lost();

@@ -59,6 +59,26 @@ impl Peer {
         *self.failure.lock() = None;
     }
 
+    /// Records the start of an attempt to connect.
+    pub(super) fn record_attempt(&self) {
+        for (_, outbox) in &self.outboxes {
+            outbox.record_attempt();
+        }
+    }
+
+    /// Records that the attempt has failed. Returns `true` if the peer has exited as it announced, which is no failure.
+    pub(super) fn record_failed_attempt(&self) -> bool {
+        let mut has_exited = true;
+        for (_, outbox) in &self.outboxes {
+            has_exited &= outbox.record_failed_attempt();
+        }
+
+        if has_exited {
+            *self.failure.lock() = None;
+        }
+        has_exited
+    }
+
     /// Records that the peer has not been usable since `began_at`.
     pub(super) fn record_failure(&self, began_at: Instant, error: String) {
         let now = host::now();

@@ -1,5 +1,7 @@
 //! The end of a node's mailboxes: their last acknowledgements, and the messages that remain.
 
+use std::collections::BTreeSet;
+
 use super::connection::ACK_DELAY;
 use super::erased::AnyMailboxes;
 use super::Delivery;
@@ -36,6 +38,32 @@ impl AnyMailboxes {
                     outbox.abandon();
                 }
             }
+        }
+    }
+
+    /// Returns the id by which peers recognize this run of the node, or 0 if all mailboxes are local.
+    pub(crate) fn session(&self) -> u64 {
+        self.endpoint
+            .as_ref()
+            .map_or(0, |endpoint| endpoint.session)
+    }
+
+    /// Lets synchronous sends to the mailboxes `indices` commit once the run `session` of their node has exited.
+    pub(crate) fn expect_exit(&self, indices: &BTreeSet<Value>, session: u64) {
+        for endpoint in self.endpoints() {
+            for (index, outbox) in endpoint.routes.outboxes() {
+                if indices.contains(&index.as_value()) {
+                    outbox.expect_exit(session);
+                }
+            }
+        }
+    }
+
+    /// Consumes the messages of the inbox `index` forever. Returns at once if that inbox is not on this node.
+    pub(crate) async fn discard_messages(&self, index: &Value) {
+        let mut inboxes = self.inboxes.iter();
+        if let Some((_, inbox)) = inboxes.find(|(other, _)| other.as_value() == *index) {
+            inbox.discard_messages().await;
         }
     }
 

@@ -61,6 +61,9 @@ impl Outbox {
     }
 
     fn is_handed_over(&self) -> bool {
+        if self.expects_exit() {
+            return true;
+        }
         if !self.has_connected.load(Ordering::SeqCst) {
             return false;
         }
@@ -84,5 +87,6 @@ impl Outbox {
 
         // The receiver's inbox is gone, so a synchronous message counts as having arrived just before that.
         self.record_receipt(self.next_sequence() - 1);
+        self.confirm_exit();
     }
 }

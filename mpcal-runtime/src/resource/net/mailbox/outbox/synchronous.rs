@@ -3,6 +3,10 @@
 //! The step reserves its cells, as for a replicated variable, and then queues its message and waits for a receipt. No
 //! effect of the step is visible before the message arrives, and none can be undone afterwards. The arrival is thus the
 //! step's linearization point, and each inbox has the order of a single queue.
+//!
+//! A closed port does not tell a receiver that has finished from one that is yet to start or restart, so a send waits
+//! unless the receiver has [announced its exit](Outbox::expect_exit). Even then the outbox tries to connect for each
+//! message, in case the receiver runs again, and takes the refusal for the receipt.
 
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll, Waker};
@@ -29,6 +33,20 @@ struct ReceiptState {
     settled: u64,
     /// The waker of the waiting step. That step has reserved the outbox, so there is only one.
     waker: Option<Waker>,
+    exit: Option<Exit>,
+}
+
+/// A receiver's announcement that its processes have terminated, and what the outbox has observed since.
+struct Exit {
+    /// The run of the receiver that has made the announcement.
+    session: u64,
+    /// The sequence number of the last message that was queued when the latest attempt to connect began.
+    attempted: u64,
+    /// `true` if the receiver's port has refused that attempt.
+    is_refused: bool,
+    /// `true` if the last attempt that ended has failed without a refusal. The receiver's host may be gone, so steps
+    /// commit at once. It may also run again behind a partition, so their messages stay queued.
+    is_unreachable: bool,
 }
 
 impl Receipts {
@@ -67,7 +85,7 @@ impl Outbox {
         };
 
         let mut state = receipts.0.lock();
-        if state.is_connected {
+        if state.is_connected || state.exit.is_some() {
             return Ok(());
         }
         state.wants_connection = true;
@@ -108,6 +126,76 @@ impl Outbox {
         }
     }
 
+    /// Records that the receiver's run `session` will read no more messages, and wakes the sends that wait for it.
+    pub(in super::super) fn expect_exit(&self, session: u64) {
+        let Some(receipts) = &self.receipts else {
+            return;
+        };
+
+        let mut state = receipts.0.lock();
+        state.wants_connection = false;
+        state.exit = Some(Exit {
+            session,
+            attempted: 0,
+            is_refused: false,
+            is_unreachable: false,
+        });
+        drop(state);
+
+        self.empty.wake();
+        let _guard = self.core.outside_change();
+        self.core.changed();
+    }
+
+    /// Returns `true` if the receiver has announced its exit, and is not known to have restarted.
+    pub(super) fn expects_exit(&self) -> bool {
+        self.update_exit(|_| ()).is_some()
+    }
+
+    /// Applies `update` to the receiver's announced exit. Returns `None` if there is none.
+    fn update_exit<T>(&self, update: impl FnOnce(&mut Exit) -> T) -> Option<T> {
+        self.receipts.as_ref()?.0.lock().exit.as_mut().map(update)
+    }
+
+    /// Records a handshake with the receiver's run `session`, which cancels the exit of any other run.
+    pub(in super::super) fn record_session(&self, session: u64) {
+        if let Some(receipts) = &self.receipts {
+            let mut state = receipts.0.lock();
+            state.exit.take_if(|exit| exit.session != session);
+        }
+    }
+
+    /// Records the start of an attempt to connect.
+    pub(in super::super) fn record_attempt(&self) {
+        if self.expects_exit() {
+            let last = self.next_sequence() - 1;
+            self.update_exit(|exit| (exit.attempted, exit.is_refused) = (last, false));
+        }
+    }
+
+    /// Discards the messages that a refusal shows to have no reader. A later message may reach a restarted receiver.
+    pub(super) fn confirm_exit(&self) {
+        let attempted = self.update_exit(|exit| {
+            exit.is_refused = true;
+            exit.attempted
+        });
+        if let Some(attempted) = attempted {
+            self.acknowledge(attempted);
+        }
+    }
+
+    /// Records that the attempt to connect has failed. Returns `true` if it has confirmed an announced exit.
+    pub(in super::super) fn record_failed_attempt(&self) -> bool {
+        let is_refused = self.update_exit(|exit| {
+            exit.is_unreachable = !exit.is_refused;
+            exit.is_refused
+        });
+        if is_refused == Some(false) {
+            self.record_receipt(self.next_sequence() - 1);
+        }
+        is_refused == Some(true)
+    }
+
     /// Queues the message in `staged` at the first call, and then polls for its receipt.
     pub(super) fn poll_receipt(
         &self,
@@ -122,7 +210,8 @@ impl Outbox {
         staged.awaited = Some(sequence);
 
         let mut state = receipts.0.lock();
-        if state.settled >= sequence {
+        let is_unreachable = state.exit.as_ref().is_some_and(|exit| exit.is_unreachable);
+        if state.settled >= sequence || is_unreachable {
             return Poll::Ready(Ok(()));
         }
         state.waker = Some(cx.waker().clone());
