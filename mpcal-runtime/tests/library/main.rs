@@ -29,6 +29,7 @@ mod shortages;
 mod signed;
 mod starvation;
 mod stepper;
+mod synchronous;
 mod terminated_receivers;
 mod versions;
 mod wakeups;
