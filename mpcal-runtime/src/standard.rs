@@ -11,7 +11,7 @@
 //! | [`Broadcast`], [`LossyBroadcast`] | [`Each`], around the link's resource |
 //! | [`MessageSet`] | the one that a generated node opens |
 //! | [`Batch`], [`LossyBatch`] | [`BatchSender`], from the link's resource |
-//! | [`Timer`], [`Timeout`] | [`Countdown`] |
+//! | [`Timer`], [`Timeout`] | [`Countdown`]; in tests, [`ManualTimer`] |
 //! | [`FailureDetector`] | [`resource::FailureDetector`] |
 //! | [`Lease`], [`LeaseGrant`] | [`HolderTimer`], [`GrantorTimer`] |
 //! | [`Requests`], [`Replies`] | the two ends of a [`ClientHandle`]; [`Input`], [`Output`] |
@@ -33,6 +33,7 @@ mod client;
 mod crash;
 mod lease;
 mod link;
+mod manual_timer;
 mod message_set;
 mod own;
 mod timer;
@@ -48,6 +49,7 @@ pub use self::client::{ClientHandle, ReplyQueue, RequestQueue};
 pub use self::crash::NoCrash;
 pub use self::lease::{GrantorTimer, HolderTimer, LeaseConfig};
 pub use self::link::{DurableMailboxes, LossyMailboxes, ReliableMailboxes};
+pub use self::manual_timer::ManualTimer;
 pub(crate) use self::message_set::{SetMember, SetView};
 pub use self::own::Own;
 pub use self::timer::Countdown;
@@ -126,6 +128,8 @@ impl<L: ReliableLink> Batch for BatchSender<L> {}
 impl<L: LossyLink> LossyBatch for BatchSender<L> {}
 impl Timer for Countdown {}
 impl Timeout for Countdown {}
+impl Timer for ManualTimer {}
+impl Timeout for ManualTimer {}
 impl<K: Data> FailureDetector for resource::FailureDetector<K> {}
 impl Lease for HolderTimer {}
 impl LeaseGrant for GrantorTimer {}

@@ -13,7 +13,7 @@ use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
 use super::LeaseConfig;
-use crate::base::error::{Error, StepResult};
+use crate::base::error::{Abort, Error, StepResult};
 use crate::host;
 use crate::txn::cell::{Cell, CellHeader};
 use crate::txn::mapping::MappingMacro;
@@ -279,14 +279,16 @@ impl<K: Data> MappingMacro for TimerTable<K> {
             (Role::Holder, true) => Change::Hold(Period::from_now(self.0.durations.start)),
             (Role::Holder, false) => Change::Stop,
             (Role::Countdown | Role::Grantor, true) => Change::Restart { has_fired: false },
-            (Role::Countdown | Role::Grantor, false) => {
-                let message =
-                    "cannot write FALSE to a standard timer, which never stops: remove the write";
-                return Err(Error::Resource(message.to_owned()).into());
-            }
+            (Role::Countdown | Role::Grantor, false) => return Err(cannot_stop()),
         };
 
         section.stage(&self.0).insert(index.clone(), change);
         Ok(())
     }
+}
+
+/// Returns the error for a write of `FALSE` to a timer.
+pub(super) fn cannot_stop() -> Abort {
+    let message = "cannot write FALSE to a standard timer, which never stops: remove the write";
+    Error::Resource(message.to_owned()).into()
 }

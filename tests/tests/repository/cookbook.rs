@@ -11,16 +11,16 @@ use std::time::Duration;
 use mpcal_check::kit::RefinementTest;
 use mpcal_runtime::host::Listener;
 use mpcal_runtime::resource::{
-    input, output, Client, Durable, Family, Input, MailboxConfig, Mailboxes, Output, Shared, Timer,
+    input, output, Client, Durable, Family, Input, MailboxConfig, Mailboxes, Output, Shared,
 };
+use mpcal_runtime::standard::{Countdown, ManualTimer};
 use mpcal_runtime::value::{Atom, Set};
 use mpcal_runtime::wal::WalConfig;
 use mpcal_runtime::{Archetype, Node, NodeConfig, Outcome, Stepper};
 
 use model::{
     sleeper, Answer, Asked, Constants, Doubler, DoublerParameters, Giver, GiverParameters, Keeper,
-    KeeperParameters, Link, LinkOverNetwork, Question, Sleeper, SleeperParameters, Timeout, Told,
-    Variables,
+    KeeperParameters, Link, LinkOverNetwork, Question, Sleeper, SleeperParameters, Told, Variables,
 };
 
 mod model {
@@ -30,7 +30,6 @@ mod model {
 impl Link for Mailboxes<i64, i64> {}
 impl Asked for Input<Question> {}
 impl Told for Output<Answer> {}
-impl Timeout for Family<Atom, Timer> {}
 
 #[tokio::test]
 async fn client_receives_the_answer_to_its_question() -> Result<(), Box<dyn Error>> {
@@ -61,7 +60,7 @@ async fn each_process_has_a_timer() -> Result<(), Box<dyn Error>> {
     let mut node = Node::new();
     let mut handles = Vec::new();
     for id in constants.nodes.iter() {
-        let timeout = Family::from_iter([(id.clone(), Timer::new(Duration::from_millis(20)))]);
+        let timeout = Family::from_iter([(id.clone(), Countdown::new(Duration::from_millis(20)))]);
         let parameters = SleeperParameters {
             timeout,
             awake: awake.clone(),
@@ -161,18 +160,15 @@ fn mailboxes_refine_the_link_macro() {
     RefinementTest::<Variables, LinkOverNetwork>::new(Constants::checked()).check_nodes(open);
 }
 
-// A test decides when this timeout fires.
-impl Timeout for Family<Atom, Shared<bool>> {}
-
 #[test]
 fn sleeper_wakes_only_after_its_timeout() -> Result<(), Box<dyn Error>> {
     let constants = Arc::new(Constants::checked());
     let id = Atom::new("n1");
 
-    let fired = Shared::new(false);
+    let timer = ManualTimer::new();
     let awake = Shared::new(Set::new());
     let parameters = SleeperParameters {
-        timeout: Family::from_iter([(id.clone(), fired.clone())]),
+        timeout: Family::from_iter([(id.clone(), timer.clone())]),
         awake: awake.clone(),
     };
     let mut stepper = Stepper::new(Sleeper::new(id.clone(), &constants, parameters)?);
@@ -181,7 +177,7 @@ fn sleeper_wakes_only_after_its_timeout() -> Result<(), Box<dyn Error>> {
     });
     assert_eq!(stepper.attempt(&[]), Outcome::Blocked);
 
-    fired.store(true);
+    timer.fire();
     assert_eq!(stepper.attempt(&[]), Outcome::Taken);
     assert_eq!(awake.load(), Set::from([id]));
     Ok(())
