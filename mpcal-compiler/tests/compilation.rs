@@ -8,6 +8,8 @@ mod annotations;
 mod costs;
 #[path = "compilation/generated_names.rs"]
 mod generated_names;
+#[path = "compilation/inboxes.rs"]
+mod inboxes;
 #[path = "compilation/readable_rust.rs"]
 mod readable_rust;
 #[path = "compilation/translations.rs"]
@@ -30,9 +32,11 @@ fn with_options(block: &str, options: Options) -> Compilation {
     )
 }
 
-/// Returns the compilation of the module `m`.
+/// Returns the compilation of the module `m`, with the diagnostics of all passes up to the Rust back end.
 fn module(text: &str) -> Compilation {
-    Compilation::new(Source::new("m.tla", text), &|_| None, Options::default())
+    let model = Compilation::new(Source::new("m.tla", text), &|_| None, Options::default());
+    let _ = model.rust();
+    model
 }
 
 fn codes(model: &Compilation) -> Vec<&'static str> {

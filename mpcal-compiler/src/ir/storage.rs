@@ -8,10 +8,12 @@ pub(crate) mod claims;
 pub(crate) mod crash;
 pub(crate) mod disk;
 pub(crate) mod inboxes;
+mod separation;
 pub(crate) mod termination;
 pub(crate) mod uses;
 
-use self::inboxes::{InboxPattern, InboxRead};
+use self::inboxes::InboxPattern;
+use self::separation::separate_patterns;
 use self::uses::Access;
 use super::contract::CrashRule;
 use super::history::HistorySlice;
@@ -52,8 +54,8 @@ pub(crate) struct ParameterStorage<'m> {
     /// `true` for a resource that a crash resets, and whose macro has no [other effect](OnCrash).
     is_volatile_resource: bool,
     pub(crate) accesses: Vec<Access<'m>>,
-    /// The reads of a link with one index, if one of them is [computed](Self::computed_inbox).
-    inbox_reads: Vec<InboxRead<'m>>,
+    /// The patterns of the reads of a link, if one is [computed](Self::computed_inbox) and they keep its readers apart.
+    inbox_patterns: Vec<InboxPattern<'m>>,
 }
 
 /// The kind of resource that holds a parameter's state.
@@ -135,10 +137,12 @@ impl<'m> ProcessStorage<'m> {
                 views: mapping.and_then(|id| model.views_of(id)),
                 is_volatile_resource,
                 accesses,
-                inbox_reads: Vec::new(),
+                inbox_patterns: Vec::new(),
             };
             if index_count == 1 && storage.computed_inbox(&fixed).is_some() {
-                storage.inbox_reads = inboxes::reads(model, normal, process, parameter, &fixed);
+                let patterns = global
+                    .and_then(|link| separate_patterns(model, normal, link, process, parameter));
+                storage.inbox_patterns = patterns.unwrap_or_default();
             }
             parameters.push(storage);
         }
@@ -240,21 +244,16 @@ impl<'m> ParameterStorage<'m> {
     }
 
     /// Returns the patterns that cover all reads of a link with a [computed](Self::computed_inbox) index. Returns `None`
-    /// if there is no such index, or if a read matches no pattern.
+    /// if there is no such index, or if patterns do not keep the link's readers apart.
     pub(crate) fn inbox_patterns(&self) -> Option<Vec<&InboxPattern<'m>>> {
-        let patterns = self.inbox_reads.iter().map(|read| read.pattern.as_ref());
-        let patterns: Option<Vec<_>> = patterns.collect();
-        patterns.filter(|patterns| !patterns.is_empty())
+        let patterns = &self.inbox_patterns;
+        (!patterns.is_empty()).then(|| patterns.iter().collect())
     }
 
-    /// Returns a computed index that matches no pattern, so that the process may read any inbox.
+    /// Returns a computed index without [patterns](Self::inbox_patterns), so that the process may read any inbox.
     pub(crate) fn arbitrary_inbox(&self, fixed: &[VariableId]) -> Option<&'m Expr> {
-        if self.inbox_reads.is_empty() {
-            return self.computed_inbox(fixed);
-        }
-
-        let unmatched = self.inbox_reads.iter().find(|read| read.pattern.is_none());
-        unmatched.map(|read| read.index)
+        self.computed_inbox(fixed)
+            .filter(|_| self.inbox_patterns.is_empty())
     }
 
     /// Returns the indices of each entry that lives on the process's node. Returns `None` if the parameter has no

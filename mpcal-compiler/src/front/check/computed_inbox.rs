@@ -1,7 +1,7 @@
 //! The lint `computed-inbox`: a process reads a link at a computed index, and the inbox may be on another node.
 //!
 //! The only reader of a link has all its inboxes, so it may compute any index. Other readers have the inboxes that
-//! match the fixed components of a tuple.
+//! match the fixed components of a tuple, unless those of two processes overlap.
 
 use std::collections::HashSet;
 

@@ -20,13 +20,6 @@ pub(crate) enum InboxPattern<'m> {
     Tuple(Vec<Option<&'m Expr>>),
 }
 
-/// A read of a link.
-pub(crate) struct InboxRead<'m> {
-    pub(super) index: &'m Expr,
-    /// The inboxes that the read may use, or `None` if no pattern sets them apart from those of other processes.
-    pub(crate) pattern: Option<InboxPattern<'m>>,
-}
-
 /// The patterns of the names that are visible in an archetype or in one call of a procedure.
 struct KnownNames<'f, 'm> {
     fixed: &'f [VariableId],
@@ -34,14 +27,16 @@ struct KnownNames<'f, 'm> {
     bounds: HashMap<BoundId, InboxPattern<'m>>,
 }
 
-/// Returns the reads of `process` through `link`, which is a parameter with one index.
+/// Returns the inboxes that each read of `process` through `link` may use. `link` is a parameter with one index.
+///
+/// An entry is `None` if no pattern sets those inboxes apart from the ones of other processes.
 pub(crate) fn reads<'m>(
     model: &'m Model,
     normal: &'m Normal,
     process: &Process,
     link: VariableId,
     fixed: &[VariableId],
-) -> Vec<InboxRead<'m>> {
+) -> Vec<Option<InboxPattern<'m>>> {
     let is_set = matches!(process.selves, Initial::Element(_));
     let changed: HashSet<_> = normal
         .procedures
@@ -71,7 +66,7 @@ pub(crate) fn reads<'m>(
                 {
                     if let ([index], true) = (&indices[..], *parameter == tracked) {
                         let pattern = known.pattern(index).filter(|it| it.is_selective(is_set));
-                        found.push(InboxRead { index, pattern });
+                        found.push(pattern);
                     }
                 }
             });

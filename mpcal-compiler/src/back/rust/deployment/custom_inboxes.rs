@@ -26,7 +26,7 @@ impl Emitter<'_> {
         let consumes = slot.consumes();
         let mut calls = Vec::new();
         for read in &reads {
-            let pattern = read.pattern.as_ref();
+            let pattern = read.as_ref();
             let value = pattern.and_then(|it| self.pattern_value(instance, it));
             calls.extend(match pattern.zip(value) {
                 Some((InboxPattern::Index(_), index)) => Some(quote!(receives_at(#index).)),

@@ -65,7 +65,9 @@ impl Emitter<'_> {
 
         let mut seen = HashSet::new();
         calls.retain(|call| seen.insert(call.to_string()));
-        Some(quote!(#(#calls.)*))
+
+        // If no other process computes an index, this one also hosts the inboxes that have no reader, as in 0.1.4.
+        Some(quote!(anywhere().#(#calls.)*))
     }
 
     /// Generates the call that declares the inboxes of `pattern`. Returns `None` if it mentions a variable that may be
