@@ -298,5 +298,33 @@ fn diagnostics_index_is_up_to_date() {
             text += &format!("\n```text\n{}\n```\n", lines.collect::<Vec<_>>().join("\n"));
         }
     }
+    text += &strict_section();
     check_blessed(&root().join("docs/diagnostics.md"), &text);
+}
+
+/// Returns the section of `docs/diagnostics.md` that lists the members of the group `strict`.
+fn strict_section() -> String {
+    let always = code_list("mpcal-build/src/build_script/deny.rs", "STRICT_CODES");
+    let newer = code_list(
+        "mpcal-compiler/src/base/edition.rs",
+        "STRICT_SINCE_EDITION_2",
+    );
+    format!(
+        "\n## strict\n\n`strict` is not a code but a group, which `--deny` and `Config::deny` accept. It has the \
+         warnings that a program may not behave as its checked model does.\n\n\
+         In both editions:\n\n{always}\n\nOnly in edition 2:\n\n{newer}\n"
+    )
+}
+
+/// Returns a list of links to the codes in the constant `name` of `file`. The constant is private, so this reads its text.
+fn code_list(file: &str, name: &str) -> String {
+    let source = fs::read_to_string(root().join(file)).expect("the file exists");
+    let (_, rest) = source
+        .split_once(&format!("const {name}: &[&str] = &["))
+        .expect("the file defines the constant");
+    let (list, _) = rest.split_once("];").expect("the list ends");
+
+    let codes = list.split('"').skip(1).step_by(2);
+    let items: Vec<_> = codes.map(|code| format!("* [`{code}`](#{code})")).collect();
+    items.join("\n")
 }
