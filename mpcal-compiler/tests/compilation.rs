@@ -10,6 +10,8 @@ mod costs;
 mod generated_names;
 #[path = "compilation/inboxes.rs"]
 mod inboxes;
+#[path = "compilation/operator_types.rs"]
+mod operator_types;
 #[path = "compilation/readable_rust.rs"]
 mod readable_rust;
 #[path = "compilation/translations.rs"]

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use super::resolved::{Definition, Expr, Model, VariableId};
+use super::resolved::{Definition, Expr, ExprKind, Model, VariableId};
 use crate::base::diagnostic::Diagnostic;
 use crate::base::source::Span;
 
@@ -29,9 +29,41 @@ impl Model {
     ///
     /// Specialization puts one parameter for each global variable first, with the location of the operator's name. An
     /// annotation describes all of these or none.
-    pub(crate) fn first_annotated(&self, operator: &Definition, count: usize) -> Option<usize> {
+    fn first_annotated(&self, operator: &Definition, count: usize) -> Option<usize> {
         let skipped = operator.parameters.len().checked_sub(count)?;
         (skipped == 0 || skipped == self.passed_global_count(operator)).then_some(skipped)
+    }
+
+    /// Returns pairs of a position among the parameters of `operator`, and the position that describes it in a type
+    /// annotation with `count` parameters. Returns `None` if that number is wrong.
+    pub(crate) fn annotated_parameters(
+        &self,
+        operator: &Definition,
+        count: usize,
+    ) -> Option<Vec<(usize, usize)>> {
+        let written = self.written_operator(operator);
+        let described = &written.parameters[self.first_annotated(written, count)?..];
+
+        // A copy lacks the operator parameters, and starts with the values that their arguments capture.
+        let is_copy = !std::ptr::eq(written, operator);
+        let kept = (0..count).filter(|at| !is_copy || self.bound(described[*at]).arity == 0);
+        let kept: Vec<_> = kept.collect();
+        let first = operator.parameters.len().checked_sub(kept.len())?;
+        Some((first..).zip(kept).collect())
+    }
+
+    /// Returns the higher-order operator of which `operator` is a specialized copy, or else `operator` itself.
+    pub(crate) fn written_operator<'m>(&'m self, operator: &'m Definition) -> &'m Definition {
+        let is_higher_order =
+            |it: &Definition| it.parameters.iter().any(|id| self.bound(*id).arity > 0);
+        if is_higher_order(operator) {
+            return operator;
+        }
+
+        let mut candidates = self.operators.iter().filter(|it| it.span == operator.span);
+        candidates
+            .find(|it| is_higher_order(it))
+            .unwrap_or(operator)
     }
 
     /// Returns the number of the parameters of `operator` that stand for global variables.
@@ -40,5 +72,13 @@ impl Model {
         parameters
             .take_while(|parameter| parameter.span == operator.span)
             .count()
+    }
+}
+
+impl Definition {
+    /// Returns `true` for the operator that evaluates a recursive function at one argument. It has the location of the
+    /// function's name, but the annotation there does not describe it.
+    pub(crate) fn is_point_operator(&self) -> bool {
+        matches!(self.body.kind, ExprKind::Case(..)) && self.body.span == self.span
     }
 }

@@ -232,12 +232,21 @@ fn starts_with_declaration(text: &str, in_block: bool) -> bool {
     let named = after_name.len() < rest.len();
     let parameters = after_name.trim_start();
     let body = match parameters.chars().next() {
-        Some('(') => parameters.split_once(')').map_or("", |(_, rest)| rest),
-        Some('[') => parameters.split_once(']').map_or("", |(_, rest)| rest),
+        Some('(' | '[') => after_brackets(parameters),
         _ => parameters,
     };
     let defined = body.trim_start().starts_with("==");
     named && (defined || !in_block && (keyword || parameters.starts_with(',')))
+}
+
+/// Returns the text after the bracket that closes the one at the start of `text`, as in `(P(_), S)`.
+fn after_brackets(text: &str) -> &str {
+    let mut depth = 0;
+    let closing = text.split_once(|c: char| {
+        depth += i32::from("([".contains(c)) - i32::from(")]".contains(c));
+        depth == 0
+    });
+    closing.map_or("", |(_, rest)| rest)
 }
 
 fn malformed(span: Span, problem: &str) -> Diagnostic {

@@ -142,14 +142,15 @@ impl AnnotationChecker<'_, '_> {
 
         // An operator without `parts` is the stub of one that its copies have replaced.
         for o in model.operators.iter().filter(|o| !o.parts.is_empty()) {
-            if let Some(annotated) = self.annotation(o.span) {
+            if let Some(annotated) = self.annotation(o.span).filter(|_| !o.is_point_operator()) {
                 let (count, result) = match &annotated {
                     AnnotatedType::Operator(parameters, result) => (parameters.len(), &**result),
                     value => (0, value),
                 };
-                if model.first_annotated(o, count).is_some() {
-                    self.check_value(&o.body, result, o.span, &o.name);
-                } else {
+                let written = model.written_operator(o);
+                if model.annotated_parameters(o, count).is_some() {
+                    self.check_value(&o.body, result, o.span, &written.name);
+                } else if std::ptr::eq(written, o) {
                     let declared = o.parameters.len() - model.passed_global_count(o);
                     self.report_wrong_arity(o.span, &o.name, declared);
                 }
@@ -277,11 +278,12 @@ impl AnnotationChecker<'_, '_> {
         if let ExprKind::Call(id, args) = &e.kind {
             let operator = &self.model.operators[id.index()];
             if let Some(AnnotatedType::Operator(parameters, _)) = self.annotation(operator.span) {
-                if let Some(first) = self.model.first_annotated(operator, parameters.len()) {
-                    args.iter()
-                        .skip(first)
-                        .zip(&parameters)
-                        .for_each(|(a, w)| self.check_value(a, w, operator.span, &operator.name));
+                let name = self.model.written_operator(operator).name;
+                let pairs = self.model.annotated_parameters(operator, parameters.len());
+                for (own, annotated) in pairs.into_iter().flatten() {
+                    if let Some(argument) = args.get(own) {
+                        self.check_value(argument, &parameters[annotated], operator.span, &name);
+                    }
                 }
             }
         }

@@ -308,21 +308,25 @@ impl Generator<'_> {
             }
         }
         for (n, o) in model.operators.iter().enumerate() {
+            if o.is_point_operator() {
+                continue;
+            }
             let Some(t) = self.annotation(o.span) else {
                 continue;
             };
             match self.solver.get(t).clone() {
                 Term::Operator(parameters, result) => {
                     // `annotation_mismatch` reports a wrong number of parameters later.
-                    let Some(first) = model.first_annotated(o, parameters.len()) else {
+                    let Some(pairs) = model.annotated_parameters(o, parameters.len()) else {
                         continue;
                     };
-                    for (p, t) in o.parameters[first..].iter().zip(parameters) {
-                        self.solver.require_same(t, self.bounds[p.index()]);
+                    for (own, annotated) in pairs {
+                        let parameter = self.bounds[o.parameters[own].index()];
+                        self.solver.require_same(parameters[annotated], parameter);
                     }
                     self.solver.require_same(result, self.results[n]);
                 }
-                _ if model.first_annotated(o, 0).is_some() => {
+                _ if model.annotated_parameters(o, 0).is_some() => {
                     self.solver.require_same(t, self.results[n]);
                 }
                 _ => {}
