@@ -162,3 +162,42 @@ fn the_translation_to_pluscal_says_that_it_lacks_the_fairness() {
     let project = resend(&RESEND.replace("*)", markers));
     project.expect("pluscal resend.tla", 0, "PlusCal cannot express `@fair`");
 }
+
+/// Returns a project whose process calls a procedure with the annotated `either` of `branches`, as `calls` says.
+fn calling(calls: &str, branches: &str) -> Project {
+    let model = format!(
+        r"---- MODULE m ----
+EXTENDS Naturals, Sequences, TLC
+(* --mpcal M {{
+  procedure Choose(ref target, ref turn) {{
+    choose:
+      \* @fair: branches;
+      either {branches};
+    leave: return;
+  }}
+  archetype A(ref done) variables n = 0; other = FALSE; {{
+    a: while (TRUE) {{ {calls} }};
+  }}
+  variables done = FALSE;
+  fair process (p = 1) == instance A(ref done);
+}} *)
+Finishes == <>done
+===="
+    );
+    Project::new(&[("m.tla", &model), ("m.cfg", "PROPERTY Finishes")])
+}
+
+#[test]
+fn the_branches_of_a_procedure_take_turns_across_all_its_calls() {
+    let once = "call Choose(ref done, ref n);";
+    let branches = "{ turn := 1 - turn; } or { target := TRUE; }";
+    let output = calling(once, branches).expect("verify m.tla", 0, PASSED);
+    assert!(!output.contains("ignored-fairness"), "{output}");
+
+    let guarded = branches.replace("target", "await turn = 0; target");
+    calling(once, &guarded).expect("verify m.tla", 1, VIOLATED);
+
+    // The second branch may always have its turn in the second call.
+    let twice = format!("{once} b: call Choose(ref other, ref n);");
+    calling(&twice, branches).expect("verify m.tla", 1, VIOLATED);
+}

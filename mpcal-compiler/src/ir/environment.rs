@@ -9,7 +9,7 @@ use crate::base::source::Span;
 use crate::ir::contract::WriteEffect;
 use crate::ir::normal::{Block, MappingBody, Normal, Step};
 use crate::ir::resolved::{
-    ArchetypeId, BoundId, Expr, ExprId, ExprKind, MappingMacroId, Model, VariableId,
+    ArchetypeId, BoundId, Expr, ExprId, ExprKind, MappingMacroId, Model, ProcedureId, VariableId,
 };
 
 /// A statement that marks a choice of the environment. In the trees it has the form `await TRUE`.
@@ -27,7 +27,9 @@ pub(crate) enum Marker {
 #[derive(Clone, Debug)]
 pub(crate) struct FairBranch {
     pub(crate) archetype: ArchetypeId,
-    /// The index of the branch's critical section in the archetype.
+    /// The procedure that has the branch, or `None` if it is in the archetype's own body.
+    pub(crate) procedure: Option<ProcedureId>,
+    /// The index of the branch's critical section in that body.
     pub(crate) section: usize,
     /// The marker at the start of the branch.
     pub(crate) start: Marker,

@@ -6,8 +6,11 @@
 //! ```text
 //! []<><<wait>>_vars => []<><<waitBranch1 \/ sendRival1 \/ (pc = "wait" /\ ~ENABLED <<waitBranch1>>_vars)>>_vars
 //! ```
+//!
+//! The translation copies a procedure for each list of `ref` arguments, but a node has one cycle for all calls. The copies
+//! of a label therefore share one condition.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use super::crashes::free_name;
 use super::fairness::reachable_procedures;
@@ -17,8 +20,9 @@ use crate::back::pluscal::lower::{LoweredAlgorithm, LoweredProcess};
 use crate::back::pluscal::pretty::{group, FILL};
 use crate::back::pluscal::scope::FileScope;
 use crate::base::symbol::Symbol;
-use crate::ir::environment::Marker;
+use crate::ir::environment::{FairBranch, Marker};
 use crate::ir::normal::Section;
+use crate::ir::resolved::ProcedureId;
 use crate::middle::environment::paths_through;
 use crate::syntax::ast::Fairness;
 
@@ -27,8 +31,18 @@ use crate::syntax::ast::Fairness;
 pub(super) struct FairActions {
     /// The parts of each section, by its label.
     parts: HashMap<Symbol, Vec<Part>>,
-    /// The fair branches of each section of a process, by its label.
-    branches: HashMap<Symbol, Vec<Branch>>,
+    /// The labels with fair branches that each process runs, by its name.
+    labels: HashMap<Symbol, BTreeMap<SectionKey, FairLabel>>,
+}
+
+/// The index of a section's procedure, or `None` for a process's own section, and its index in that body.
+type SectionKey = (Option<usize>, usize);
+
+/// A label of the model that has fair branches.
+struct FairLabel {
+    /// The names of the label's copies that the process can reach.
+    copies: Vec<Symbol>,
+    branches: Vec<Branch>,
 }
 
 /// An action that has only the paths of a section that pass a marker.
@@ -40,7 +54,8 @@ pub(super) struct Part {
 
 /// The names of the actions of a fair branch.
 struct Branch {
-    name: String,
+    /// The action in each copy of the label.
+    names: Vec<String>,
     /// The rivals, each with `true` if it is in a procedure.
     rivals: Vec<(String, bool)>,
 }
@@ -56,10 +71,13 @@ pub(super) fn actions(lowered: &LoweredAlgorithm, scope: &FileScope) -> FairActi
 
             let mut add =
                 |section, marker, noun| actions.add(lowered, scope, section, marker, noun);
-            let section = &process.sections[branch.section];
-            let Some(name) = add(section, branch.start, "Branch") else {
+            let (copies, names): (Vec<_>, Vec<_>) = sections_of(lowered, process, branch)
+                .into_iter()
+                .filter_map(|section| Some((section.label, add(section, branch.start, "Branch")?)))
+                .unzip();
+            if names.is_empty() {
                 continue;
-            };
+            }
 
             let own = process.sections.iter().map(|section| (section, false));
             let called = reachable_procedures(lowered, &process.sections)
@@ -76,11 +94,34 @@ pub(super) fn actions(lowered: &LoweredAlgorithm, scope: &FileScope) -> FairActi
                 rivals.extend(names.map(|name| (name, is_called)));
             }
 
-            let branches = actions.branches.entry(section.label).or_default();
-            branches.push(Branch { name, rivals });
+            let key = (branch.procedure.map(ProcedureId::index), branch.section);
+            let labels = actions.labels.entry(process.name).or_default();
+            let label = labels.entry(key).or_insert(FairLabel {
+                copies,
+                branches: Vec::new(),
+            });
+            label.branches.push(Branch { names, rivals });
         }
     }
     actions
+}
+
+/// Returns the copies of the section of `branch` that `process` can reach.
+fn sections_of<'l>(
+    lowered: &'l LoweredAlgorithm,
+    process: &'l LoweredProcess,
+    branch: &FairBranch,
+) -> Vec<&'l Section> {
+    let Some(procedure) = branch.procedure else {
+        return vec![&process.sections[branch.section]];
+    };
+
+    reachable_procedures(lowered, &process.sections)
+        .into_iter()
+        .map(|n| &lowered.procedures[n])
+        .filter(|copy| copy.of == procedure)
+        .map(|copy| &copy.sections[branch.section])
+        .collect()
 }
 
 impl FairActions {
@@ -126,34 +167,46 @@ impl Translator<'_> {
         actor: &ActionContext,
         id: &str,
     ) -> Vec<TlaFormula> {
-        let parameter = actor.parameter;
+        let argument = |is_called: bool| if is_called { id } else { actor.parameter };
+        let infinitely_often = |actions: &[String]| {
+            let any = group(actions.join(&format!("{FILL}\\/ ")));
+            format!("[]<><<{any}>>_vars")
+        };
+
+        let labels = self.fair_actions.labels.get(&process.name);
         let mut conditions = Vec::new();
-
-        for section in &process.sections {
-            let label = section.label;
-            let Some(branches) = self.fair_actions.branches.get(&label) else {
-                continue;
+        for ((procedure, _), FairLabel { copies, branches }) in labels.into_iter().flatten() {
+            let parameter = argument(procedure.is_some());
+            let step = |label: &Symbol| {
+                let name = if self.has_pc { *label } else { process.name };
+                format!("{name}{parameter}")
             };
-            let (step, is_at_label) = if self.has_pc {
-                (label, format!("pc{} = \"{label}\" /\\ ", actor.index))
-            } else {
-                (process.name, String::new())
+            let is_disabled = |(label, name): (&Symbol, &String)| {
+                let is_at_label = if self.has_pc {
+                    format!("pc{} = \"{label}\" /\\ ", actor.index)
+                } else {
+                    String::new()
+                };
+                format!("({is_at_label}~ENABLED <<{name}{parameter}>>_vars)")
             };
 
-            let gets_turns = |Branch { name, rivals }: &Branch| {
-                let mut reasons = vec![format!("{name}{parameter}")];
-                reasons.extend(rivals.iter().map(|(rival, is_called)| {
-                    format!("{rival}{}", if *is_called { id } else { parameter })
-                }));
-                reasons.push(format!(
-                    "({is_at_label}~ENABLED <<{name}{parameter}>>_vars)"
-                ));
-
-                let any = group(reasons.join(&format!("{FILL}\\/ ")));
-                TlaFormula::plain(format!("[]<><<{any}>>_vars"))
+            let gets_turns = |Branch { names, rivals }: &Branch| {
+                let mut reasons: Vec<_> = names
+                    .iter()
+                    .map(|name| format!("{name}{parameter}"))
+                    .collect();
+                reasons.extend(
+                    rivals
+                        .iter()
+                        .map(|(rival, is_called)| format!("{rival}{}", argument(*is_called))),
+                );
+                reasons.extend(copies.iter().zip(names).map(is_disabled));
+                TlaFormula::plain(infinitely_often(&reasons))
             };
+
+            let steps: Vec<_> = copies.iter().map(step).collect();
             conditions.push(TlaFormula::Or(vec![
-                TlaFormula::plain(format!("~[]<><<{step}{parameter}>>_vars")),
+                TlaFormula::plain(format!("~{}", infinitely_often(&steps))),
                 TlaFormula::all(branches.iter().map(gets_turns).collect()),
             ]));
         }

@@ -1,18 +1,20 @@
 //! Extraction of `@fair` annotations, which assume that the branches of an `either` take turns.
 //!
-//! In: the source files and the resolved model. Out: the annotated statements in the archetypes of fair processes, and
-//! a warning for each other annotation.
+//! In: the source files and the resolved model. Out: the annotated statements that fair processes run, and a
+//! warning for each other annotation.
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Sources, Span};
 use crate::front::resolve::each_inside;
-use crate::ir::resolved::{ArchetypeId, Model, Stmt, StmtKind};
+use crate::ir::resolved::{ArchetypeId, Model, ProcedureId, Stmt, StmtKind};
 use crate::syntax::annotations::keywords::FAIR;
 use crate::syntax::ast::Fairness;
 
-/// An `either` with the annotation. One in a macro stands for each of its expansions in the archetype.
+/// An `either` with the annotation. One in a macro stands for each of its expansions in the body.
 pub(crate) struct FairChoice {
     pub(crate) archetype: ArchetypeId,
+    /// The procedure that has the statement, or `None` for the archetype's own body.
+    pub(crate) procedure: Option<ProcedureId>,
     pub(crate) annotation: Span,
     pub(crate) statement: Span,
 }
@@ -31,10 +33,15 @@ pub(crate) fn find(sources: &Sources, model: &Model, out: &mut Diagnostics) -> V
                         && process.fairness != Fairness::Unfair
                         && model.is_instance(process)
                 });
-                if is_fair {
-                    let statements = annotated(&declared.body, next_token);
+                if !is_fair {
+                    continue;
+                }
+
+                for (procedure, body) in reachable_bodies(model, &declared.body) {
+                    let statements = annotated(body, next_token);
                     found.extend(statements.into_iter().map(|statement| FairChoice {
                         archetype,
+                        procedure,
                         annotation: annotation.marker,
                         statement,
                     }));
@@ -50,6 +57,27 @@ pub(crate) fn find(sources: &Sources, model: &Model, out: &mut Diagnostics) -> V
     found
 }
 
+/// Returns the `body` of an archetype, and that of each procedure which it calls, directly or transitively.
+fn reachable_bodies<'m>(
+    model: &'m Model,
+    body: &'m [Stmt],
+) -> Vec<(Option<ProcedureId>, &'m [Stmt])> {
+    let mut bodies = vec![(None, body)];
+    let mut visited_count = 0;
+    while let Some(&(_, caller)) = bodies.get(visited_count) {
+        visited_count += 1;
+        each_inside(caller, &mut |statement| {
+            let StmtKind::Call(callee, _) = statement.kind else {
+                return;
+            };
+            if bodies.iter().all(|(known, _)| *known != Some(callee)) {
+                bodies.push((Some(callee), &model.procedures[callee.index()].body));
+            }
+        });
+    }
+    bodies
+}
+
 /// Returns the start of the warning for an `annotation` that has no effect.
 pub(crate) fn ignored(annotation: Span) -> Diagnostic {
     Diagnostic::warning("ignored-fairness", annotation, "`@fair` has no effect")
@@ -60,14 +88,12 @@ fn unused(model: &Model, annotation: Span, token: Span) -> Diagnostic {
     let is_in = |body: &[Stmt]| !annotated(body, token).is_empty();
     let warning = ignored(annotation);
 
-    if model.archetypes.iter().any(|it| is_in(&it.body)) {
+    let mut archetypes = model.archetypes.iter();
+    let mut procedures = model.procedures.iter();
+    if archetypes.any(|it| is_in(&it.body)) || procedures.any(|it| is_in(&it.body)) {
         warning
             .because("no fair instance of an archetype runs this `either`")
             .help("write `fair process (…) == instance …`")
-    } else if model.procedures.iter().any(|it| is_in(&it.body)) {
-        warning
-            .because("this `either` is in a procedure")
-            .help("move the `either` to the archetype, or to a macro")
     } else {
         warning
             .because("no `either` of an archetype follows")
@@ -99,6 +125,10 @@ fn annotated(body: &[Stmt], token: Span) -> Vec<Span> {
             }
         }
     }
+
+    // All expansions of a macro have the same location.
+    found.sort();
+    found.dedup();
     found
 }
 

@@ -48,9 +48,17 @@ pub(crate) fn mark_fair_branches(
         let mut body = std::mem::take(&mut model.archetypes[archetype].body);
         let own = choices
             .iter()
-            .filter(|it| it.archetype.index() == archetype);
+            .filter(|it| it.procedure.is_none() && it.archetype.index() == archetype);
         mark_arms(&mut model, &mut body, &Vec::from_iter(own), &mut starts);
         model.archetypes[archetype].body = body;
+    }
+    for procedure in 0..model.procedures.len() {
+        let mut body = std::mem::take(&mut model.procedures[procedure].body);
+        let own = choices
+            .iter()
+            .filter(|it| it.procedure.is_some_and(|id| id.index() == procedure));
+        mark_arms(&mut model, &mut body, &Vec::from_iter(own), &mut starts);
+        model.procedures[procedure].body = body;
     }
 
     let mut normal = normalize(&mut model, &mut Diagnostics::default());
@@ -58,7 +66,10 @@ pub(crate) fn mark_fair_branches(
     let mut reported = BTreeSet::new();
 
     for (choice, start) in starts {
-        let sections = &normal.archetypes[choice.archetype.index()].sections;
+        let sections = match choice.procedure {
+            Some(procedure) => &normal.procedures[procedure.index()].sections,
+            None => &normal.archetypes[choice.archetype.index()].sections,
+        };
         let has_start = |step: &Step| model.environment.marker(step) == Some(start);
         let Some(section) = sections.iter().position(|it| it.block.any_step(&has_start)) else {
             continue;
@@ -82,6 +93,7 @@ pub(crate) fn mark_fair_branches(
         let contested = contested_accesses(&model, &resources, scenario, block, start);
         let mut branch = FairBranch {
             archetype: choice.archetype,
+            procedure: choice.procedure,
             section,
             start,
             rivals: Vec::new(),
@@ -143,10 +155,13 @@ fn mark_arms<'c>(
     for statement in list {
         let span = statement.span;
         let is_either = matches!(statement.kind, StmtKind::Either(_));
-        let choice = choices.iter().find(|it| is_either && it.statement == span);
+
+        // A procedure's statement has one choice for each archetype that runs it.
+        let mut own = choices.to_vec();
+        own.retain(|it| is_either && it.statement == span);
 
         for inner in inner_mut(&mut statement.kind) {
-            if let Some(choice) = choice {
+            if !own.is_empty() {
                 let (marker, condition) = new_marker(model, span);
                 let guard = Stmt {
                     label: None,
@@ -154,7 +169,7 @@ fn mark_arms<'c>(
                     span,
                 };
                 inner.insert(0, guard);
-                starts.push((choice, marker));
+                starts.extend(own.iter().map(|choice| (*choice, marker)));
             }
             mark_arms(model, inner, choices, starts);
         }

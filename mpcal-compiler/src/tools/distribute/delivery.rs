@@ -4,7 +4,7 @@
 //! therefore gets an alternative that receives one message and returns to the same label.
 
 use super::accesses::{Body, Read, Statement};
-use super::algorithm::{all_statements, contains, Algorithm, FreshNames};
+use super::algorithm::{all_statements, Algorithm, FreshNames};
 use super::edits::{text, Edits, Text};
 use super::node::{Dependence, Segment};
 use super::receives::{self, Receive};
@@ -69,7 +69,10 @@ pub(super) fn add<'a>(
 ) -> String {
     let mut edits = Edits::new(algorithm);
     let mut labels = Vec::new();
-    for body in bodies {
+
+    // A procedure is rewritten for its first caller, which must be a fair one if it has any.
+    let (fair, unfair): (Vec<_>, Vec<_>) = bodies.iter().partition(|body| is_fair(body));
+    for body in fair.into_iter().chain(unfair) {
         let mut delivery = Delivery {
             body,
             roles,
@@ -80,6 +83,11 @@ pub(super) fn add<'a>(
         delivery.list(&body.statements);
     }
     edits.apply()
+}
+
+fn is_fair(body: &Body<'_>) -> bool {
+    let process = body.resolver.process;
+    process.is_some_and(|it| it.fairness != Fairness::Unfair)
 }
 
 struct Delivery<'d, 'a> {
@@ -159,10 +167,7 @@ impl<'a> Delivery<'_, 'a> {
         if rest.is_empty() && !receives.is_empty() {
             let alternatives = self.alternatives(&receives, Some(label));
             let margin = self.algorithm().column(first.syntax.span);
-            let either = format!(
-                "{}either {{\n  skip;\n}}{alternatives}",
-                self.annotation(first.syntax.span)
-            );
+            let either = format!("{}either {{\n  skip;\n}}{alternatives}", self.annotation());
             self.edits.insert(
                 first.syntax.span.end,
                 Text::at_column(margin, text![";\n", either]),
@@ -214,25 +219,18 @@ impl<'a> Delivery<'_, 'a> {
 
         // The annotation needs a line of its own.
         let starts_line = self.algorithm().starts_line(span);
-        let line_break = if starts_line || self.annotation(span).is_empty() {
+        let line_break = if starts_line || self.annotation().is_empty() {
             ""
         } else {
             "\n"
         };
         self.edits
-            .replace(span, text![line_break, self.annotation(span), either]);
+            .replace(span, text![line_break, self.annotation(), either]);
     }
 
-    /// Returns the comment that keeps a fair process from ignoring its messages forever. It has no effect at a `span`
-    /// in a procedure.
-    fn annotation(&self, span: Span) -> &'static str {
-        let is_fair = self
-            .body
-            .resolver
-            .process
-            .is_some_and(|it| it.fairness != Fairness::Unfair);
-        let mut procedures = self.algorithm().block.procedures.iter();
-        if is_fair && !procedures.any(|it| contains(it.whole, span)) {
+    /// Returns the comment that keeps a fair process from ignoring its messages forever.
+    fn annotation(&self) -> &'static str {
+        if is_fair(self.body) {
             "\\* @fair: branches;\n"
         } else {
             ""
