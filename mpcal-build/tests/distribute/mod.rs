@@ -122,6 +122,21 @@ fn the_refinement_check_finds_a_wrong_edit() {
 }
 
 #[test]
+fn a_message_that_is_sent_again_excuses_no_wrong_step() {
+    let project = project("Requeue", include_str!("Requeue.tla"));
+    project.expect("convert --distribute Requeue.tla", 0, "wrote");
+
+    // The step is wrong only while both senders have a message in the inbox.
+    let wrong = read(&project, "Requeue.tla").replace("count + 1", "count + Len(box[1])");
+    fs::write(project.path("Requeue.tla"), wrong).unwrap();
+    project.expect(
+        "verify RequeueRefinement.tla",
+        1,
+        "property Refinement is violated",
+    );
+}
+
+#[test]
 fn no_file_is_overwritten_without_force_and_the_original_never() {
     let project = project("Relay", RELAY);
     let original = read(&project, "Relay.tla");

@@ -68,7 +68,7 @@ impl Refinement {
         assumptions.extend(stale_read(model, roles));
 
         let specification = views.names.declare(&["SafetySpec"]);
-        let behaviours = behaviours(&specification, &orders, &mut views);
+        let behaviours = behaviours(&specification, original, roles, &orders, &mut views);
 
         let mut module = format!("---- MODULE {refinement} ----\n");
         module += &comment(&format!(
@@ -178,7 +178,14 @@ fn ordered_view(link: &Link, order: &str, views: &mut Views) -> String {
     name
 }
 
-fn behaviours(name: &str, orders: &[(String, &Link)], views: &mut Views) -> String {
+/// Returns the definition of the specification `name`, which is the model with its `orders`.
+fn behaviours(
+    name: &str,
+    original: &str,
+    roles: &Roles,
+    orders: &[(String, &Link)],
+    views: &mut Views,
+) -> String {
     if orders.is_empty() {
         return format!("{name} == Init /\\ [][Next]_vars");
     }
@@ -186,20 +193,114 @@ fn behaviours(name: &str, orders: &[(String, &Link)], views: &mut Views) -> Stri
     let index = views.names.bound(&["index", "at"]);
     let next_order = views.operator("NextOrder");
     let unread = views.operator("Unread");
-    let (mut initial, mut next, mut variables) = (String::new(), String::new(), String::new());
+    let (mut initial, mut variables) = (String::new(), String::new());
+    let mut evident = Vec::new();
     for (order, Link { name: link, .. }) in orders {
         let _ = write!(
             initial,
             "\n  /\\ {order} = [{index} \\in DOMAIN {link} |-> <<>>]"
         );
-        let _ = write!(
-            next,
-            "\n        /\\ {order}' = [{index} \\in DOMAIN {link} |->\n             \
-             {next_order}({unread}({order}[{index}], {link}[{index}], {link}'[{index}]), {link}'[{index}])]"
-        );
         let _ = write!(variables, ", {order}");
+        evident.push(format!(
+            "[{index} \\in DOMAIN {link} |->\n             \
+             {next_order}({unread}({order}[{index}], {link}[{index}], {link}'[{index}]), {link}'[{index}])]"
+        ));
     }
-    format!("{name} ==\n  /\\ Init{initial}\n  /\\ [][/\\ Next{next}]_<<vars{variables}>>")
+
+    let mut definitions = String::new();
+    let mut next = String::new();
+    if orders.iter().any(|(_, link)| may_requeue(link)) {
+        let action;
+        (definitions, action) = fitting_orders(original, roles, orders, &evident, views);
+        let _ = write!(next, "\n        /\\ {action}");
+    } else {
+        for ((order, _), value) in orders.iter().zip(&evident) {
+            let _ = write!(next, "\n        /\\ {order}' = {value}");
+        }
+    }
+    format!(
+        "{definitions}{name} ==\n  /\\ Init{initial}\n  /\\ [][/\\ Next{next}]_<<vars{variables}>>"
+    )
+}
+
+/// Returns `true` if one step may take a message from an inbox of `link`, and send another one there.
+fn may_requeue(link: &Link) -> bool {
+    let has_sending_receiver = link.senders.iter().any(|it| link.receivers.contains(it));
+    has_sending_receiver && !matches!(link.receive, Receive::Deliver)
+}
+
+/// Returns the definitions and the name of an action that updates all `orders`.
+///
+/// A process that takes a message and sends itself an equal one leaves the link unchanged, so the `evident` orders miss
+/// that step. The action prefers them, and otherwise takes orders under which the original has the step. That excuses
+/// no violation: the orders are history variables, and a refinement that holds under any mapping is one.
+fn fitting_orders(
+    original: &str,
+    roles: &Roles,
+    orders: &[(String, &Link)],
+    evident: &[String],
+    views: &mut Views,
+) -> (String, String) {
+    let [instance, fits, action] =
+        ["Candidate", "Fits", "UpdateOrders"].map(|name| views.names.declare(&[name]));
+    let [state, before, after, usual, others, fitting] =
+        ["state", "old", "new", "evident", "others", "fitting"]
+            .map(|name| views.names.declare(&[name]));
+    let requeued = views.operator("Requeued");
+
+    // A substitution is one expression for both states of a step, so it tells them apart by the model's variables.
+    let mut substitutions = Vec::new();
+    for link in roles.links() {
+        let position = orders
+            .iter()
+            .position(|(_, it)| it.variable == link.variable);
+        let order = position
+            .map(|at| format!("(IF vars = {state} THEN {before} ELSE {after})[{}]", at + 1));
+        let view = match order {
+            Some(order) => views.value(link, Some(&order)),
+            None => views.view(link),
+        };
+        substitutions.push(format!("{} <- {view}", link.variable));
+    }
+
+    let (mut variables, mut alternatives, mut updates) = (Vec::new(), Vec::new(), String::new());
+    for (at, (order, link)) in (1..).zip(orders) {
+        variables.push(order.as_str());
+        alternatives.extend(may_requeue(link).then(|| {
+            format!(
+                "{{[{usual} EXCEPT ![{at}] = {after}] : {after} \\in {requeued}({before}[{at}], {usual}[{at}], {}')}}",
+                link.name
+            )
+        }));
+        let _ = write!(updates, "\n         /\\ {order}' = {after}[{at}]");
+    }
+
+    let parameters = format!("({state}, {before}, {after})");
+    let candidate = format!("{instance}{parameters}");
+    let definitions = format!(
+        r"\* The original, if a step from `{state}` changes the orders from `{before}` to `{after}`.
+{candidate} ==
+  INSTANCE {original} WITH
+    {substitutions}
+
+{fits}{parameters} == {candidate}!Next \/ ({candidate}!vars)' = {candidate}!vars
+
+\* A process that takes a message and sends itself an equal one changes the order, but not the link.
+{action} ==
+  \E {state} \in {{vars}}, {before} \in {{<<{variables}>>}},
+     {usual} \in {{<<{evident}>>}} :
+    LET {others} == {alternatives}
+        {fitting} == {{{after} \in {others} : {fits}{parameters}}}
+    IN \E {after} \in {{IF {fitting} = {{}} \/ {fits}({state}, {before}, {usual}) THEN {usual}
+                    ELSE CHOOSE {after} \in {fitting} : TRUE}} :{updates}
+
+",
+        substitutions = substitutions.join(",\n    "),
+        variables = variables.join(", "),
+        evident = evident.join(",\n           "),
+        alternatives = alternatives.join("\n          \\cup "),
+    );
+    (definitions, action)
 }
 
 fn link_assumptions(

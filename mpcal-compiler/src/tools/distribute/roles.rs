@@ -57,6 +57,8 @@ pub(super) struct Link {
     pub(super) capacity: Option<String>,
     /// The positions of the declarations that receive.
     pub(super) receivers: Vec<usize>,
+    /// The position of the declaration of each send.
+    pub(super) senders: Vec<usize>,
     /// The name of the macro that waits for a message and puts it into the buffer.
     pub(super) peek_macro: String,
     /// The names of the parameters through which a process broadcasts, and sends several messages to one receiver.
@@ -413,6 +415,7 @@ impl<'b, 'a> Candidate<'_, 'b, 'a> {
             has_one_sender: has_one_sender(&sends, depth),
             capacity,
             receivers,
+            senders: sends.iter().map(|send| send.process).collect(),
             peek_macro: String::new(),
             broadcast: String::new(),
             batch: String::new(),

@@ -12,7 +12,7 @@ use crate::base::fresh_name::capitalized;
 
 /// The operators that the views and the refinement check use. `$name` is a parameter or a bound name, and `#Name` another
 /// of these operators. Each is replaced with a name that the model does not use.
-const OPERATORS: [(&str, &str); 9] = [
+const OPERATORS: [(&str, &str); 10] = [
     (
         "Queued",
         r"\* The messages on their way to one inbox of a link, one sender after another.
@@ -79,6 +79,13 @@ RECURSIVE #NextOrder(_, _)
                      /\ SubSeq($after[$order[$position]], 1, Len($queue)) # $queue}
       $first == CHOOSE $position \in $taken : \A $other \in $taken : $position <= $other
   IN IF $taken = {} THEN $order ELSE SubSeq($order, 1, $first - 1) \o SubSeq($order, $first + 1, Len($order))",
+    ),
+    (
+        "Requeued",
+        r"\* The orders of a link if a step has taken the first message of one inbox, and has sent an equal one there.
+#Requeued($before, $after, $link) ==
+  {[$after EXCEPT ![$index] = #NextOrder(Tail($before[$index]), $link[$index])] :
+     $index \in {$other \in DOMAIN $link : Len($before[$other]) > 1}} \ {$after}",
     ),
 ];
 
