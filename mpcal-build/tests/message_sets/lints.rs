@@ -112,3 +112,32 @@ fn only_an_endless_loop_with_new_messages_is_unbounded() {
         assert_eq!(warnings(&body), [""; 0], "{body}");
     }
 }
+
+#[test]
+fn a_part_of_a_constant_set_is_bounded() {
+    let is_unbounded = |set: &str| {
+        let body = format!(
+            r"get: while (TRUE) {{ x := x + 1; with (n \in {set}) {{ msgs := msgs \cup {{n + 1}}; }}; }};"
+        );
+        warnings(&body)
+            .iter()
+            .any(|it| it.starts_with("unbounded-set"))
+    };
+    for set in [
+        r"msgs \cap 1..3",
+        r"(1..3) \ msgs",
+        r"{m \in 1..3 : m \in msgs}",
+        r"{m + 1 : m \in (1..3) \cap msgs}",
+        r"{IF x > 0 THEN 1 ELSE x % 2}",
+    ] {
+        assert!(!is_unbounded(set), "{set}");
+    }
+    for set in [
+        r"msgs \cap Nat",
+        r"msgs \cap 1..x",
+        r"msgs \ (1..3)",
+        r"{m + x : m \in (1..3) \cap msgs}",
+    ] {
+        assert!(is_unbounded(set), "{set}");
+    }
+}

@@ -1,15 +1,17 @@
 //! The lint `unbounded-set`: a process can add new messages to a `MessageSet` forever, and nodes keep them all.
 //!
 //! A set is evidently bounded if each send is outside the loops that never end, or builds its messages from constants,
-//! `self` and the elements of constant sets.
+//! `self` and the elements and subsets of constant sets.
 
 use std::collections::{BTreeSet, HashSet};
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
+use crate::base::operators::Op;
 use crate::ir::alpha_rename::free::{free_names, FreeName};
 use crate::ir::normal::{Normal, Section, Step};
+use crate::ir::patterns::{builtin, children};
 use crate::ir::resolved::referents::Referents;
-use crate::ir::resolved::{BoundId, Expr, Model, VariableId};
+use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, VariableId};
 use crate::ir::storage::termination::endless_sections;
 use crate::ir::storage::{ParameterStorage, ProcessStorage};
 
@@ -31,7 +33,7 @@ pub(crate) fn warn_unbounded_sets(model: &Model, normal: &Normal, out: &mut Diag
         let sections = endless_sections(normal, &storage);
         let mut sends = sections
             .into_iter()
-            .flat_map(|section| varying_sends(section, &parameters, &storage.fixed));
+            .flat_map(|section| varying_sends(model, section, &parameters, &storage.fixed));
 
         let Some(messages) = sends.next() else {
             continue;
@@ -47,31 +49,100 @@ pub(crate) fn warn_unbounded_sets(model: &Model, normal: &Normal, out: &mut Diag
 
 /// Returns the values that `section` sends to one of the `sets`, and that may not come from a finite set.
 fn varying_sends<'n>(
+    model: &Model,
     section: &'n Section,
     sets: &BTreeSet<VariableId>,
     fixed: &[VariableId],
 ) -> Vec<&'n Expr> {
-    let mut finite: HashSet<BoundId> = HashSet::new();
-    let is_finite = |e: &Expr, finite: &HashSet<BoundId>| {
-        free_names(e, finite).iter().all(|name| match name {
-            FreeName::SelfId => true,
-            FreeName::Variable(variable) => fixed.contains(variable),
-            FreeName::Bound(_) | FreeName::MappedVariable | FreeName::MappedValue => false,
-        })
+    let mut finite = FiniteNames {
+        model,
+        fixed,
+        bounds: HashSet::new(),
     };
-
     let mut sends = Vec::new();
     section.block.each_step(&mut |step| {
         if let Step::Let { bound, value, .. } | Step::Pick { bound, set: value } = step {
-            if is_finite(value, &finite) {
-                finite.insert(*bound);
+            if finite.is_finite(value) {
+                finite.bounds.insert(*bound);
             }
         } else if let Step::Write {
             parameter, value, ..
         } = step
         {
-            sends.extend((sets.contains(parameter) && !is_finite(value, &finite)).then_some(value));
+            sends.extend((sets.contains(parameter) && !finite.is_finite(value)).then_some(value));
         }
     });
     sends
+}
+
+/// The names that take only finitely many values in a process.
+struct FiniteNames<'m> {
+    model: &'m Model,
+    fixed: &'m [VariableId],
+    bounds: HashSet<BoundId>,
+}
+
+impl FiniteNames<'_> {
+    /// Returns `true` if `e` evidently takes only finitely many values.
+    fn is_finite(&mut self, e: &Expr) -> bool {
+        let has_finite_names = free_names(e, &self.bounds).iter().all(|name| match name {
+            FreeName::SelfId => true,
+            FreeName::Variable(variable) => self.fixed.contains(variable),
+            FreeName::Bound(_) | FreeName::MappedVariable | FreeName::MappedValue => false,
+        });
+        if has_finite_names {
+            return true;
+        }
+
+        match (&e.kind, builtin(e)) {
+            (_, Some((Op::Intersection, sets))) => {
+                sets.iter().any(|set| self.has_finite_elements(set))
+            }
+            (_, Some((Op::Difference, [set, _]))) => self.has_finite_elements(set),
+            (_, Some((Op::Mod, [_, divisor]))) => self.is_finite(divisor),
+            (ExprKind::Filter(binding, _) | ExprKind::Choose(binding, _), _) => {
+                self.has_finite_elements(&binding.set)
+            }
+            (ExprKind::If(_, then, otherwise), _) => {
+                self.is_finite(then) && self.is_finite(otherwise)
+            }
+            (ExprKind::Map(body, bindings), _) => {
+                for binding in bindings {
+                    if !self.has_finite_elements(&binding.set) {
+                        return false;
+                    }
+                    self.bounds.extend(&binding.names);
+                }
+                self.is_finite(body)
+            }
+            (
+                ExprKind::Builtin(..)
+                | ExprKind::Call(..)
+                | ExprKind::Field(..)
+                | ExprKind::Index(..)
+                | ExprKind::Record(_)
+                | ExprKind::Set(_)
+                | ExprKind::Tuple(_),
+                _,
+            ) => children(e).into_iter().all(|child| self.is_finite(child)),
+            _ => false,
+        }
+    }
+
+    /// Returns `true` if all values of `set` together evidently have finitely many elements.
+    fn has_finite_elements(&mut self, set: &Expr) -> bool {
+        self.is_finite(set) && !mentions_infinite_set(self.model, set, &mut HashSet::new())
+    }
+}
+
+/// Returns `true` if `e` mentions a set such as `Nat`, also through the operators that are not `visited` yet.
+fn mentions_infinite_set(model: &Model, e: &Expr, visited: &mut HashSet<usize>) -> bool {
+    e.any(&mut |e| match &e.kind {
+        ExprKind::Builtin(op, _) => matches!(op.id, Op::Nat | Op::Int | Op::String | Op::Seq),
+        ExprKind::Call(id, _) => {
+            visited.insert(id.index())
+                && mentions_infinite_set(model, &model.operators[id.index()].body, visited)
+        }
+        _ => false,
+    })
 }
