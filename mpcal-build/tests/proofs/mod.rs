@@ -178,3 +178,39 @@ fn a_silent_solver_gets_only_its_time_limit() {
     assert!(text.contains("unknown: 1 open"), "{text}");
     assert!(text.contains("reached its time limit"), "{text}");
 }
+
+#[test]
+#[ignore = "needs z3: cargo xtask test --all"]
+fn a_proof_covers_stale_views_and_partly_lost_batches() {
+    let model = r#"---- MODULE M ----
+EXTENDS Integers, FiniteSets, Sequences, TLC
+(* --mpcal M {
+  import MessageSet, LossyLink, LossyBatch;
+  archetype Sender(ref log, ref msgs, ref batch[_]) {
+    send:
+      \* @fair: branches;
+      either { log := {1, 2}; msgs := msgs \cup {1, 2}; } or { batch[2] := <<1, 2>>; };
+  }
+  archetype Reader(ref msgs, ref net[_]) variables view = {}, first = 0; {
+    get: either { view := msgs; } or { first := net[self]; };
+  }
+  variables
+    \* @history: unstored;
+    log = {}, msgs = {}, seen = <<>>, stale = 1, net = [n \in 1..2 |-> <<>>], losses = 1;
+  fair process (sender = 1) == instance Sender(ref log, ref msgs, ref net[_])
+    mapping msgs via MessageSet(ref seen, ref stale) mapping net[_] via LossyBatch(ref losses);
+  fair process (reader = 2) == instance Reader(ref msgs, ref net[_])
+    mapping msgs via MessageSet(ref seen, ref stale) mapping net[_] via LossyLink(ref losses);
+} *)
+Queued == \A s \in DOMAIN net[2] : Len(net[2][s]) > 0 /\ \A i \in DOMAIN net[2][s] : net[2][s][i] \in 1..2
+Logged == Queued /\ msgs \subseteq log /\ view \subseteq msgs /\ log \subseteq {1, 2}
+WholeView == Logged /\ (2 \in view => 1 \in view) /\ (2 \in msgs => 1 \in msgs)
+WholeBatch == Logged /\ \A s \in DOMAIN net[2] : pc[2] = "get" => net[2][s][1] = 1
+===="#;
+    let project = Project::new(&[("M.tla", model)]);
+    project.expect("prove M.tla --invariant Logged", 0, "proved: Logged");
+    for name in ["WholeView", "WholeBatch"] {
+        let command = format!("prove M.tla --invariant {name} --search-time 60");
+        project.expect(&command, 1, &format!("invariant {name} is violated"));
+    }
+}
