@@ -8,6 +8,10 @@ mod annotations;
 mod costs;
 #[path = "compilation/generated_names.rs"]
 mod generated_names;
+#[path = "compilation/inboxes.rs"]
+mod inboxes;
+#[path = "compilation/operator_types.rs"]
+mod operator_types;
 #[path = "compilation/readable_rust.rs"]
 mod readable_rust;
 #[path = "compilation/translations.rs"]
@@ -28,6 +32,13 @@ fn with_options(block: &str, options: Options) -> Compilation {
         &|_| None,
         options,
     )
+}
+
+/// Returns the compilation of the module `m`, with the diagnostics of all passes up to the Rust back end.
+fn module(text: &str) -> Compilation {
+    let model = Compilation::new(Source::new("m.tla", text), &|_| None, Options::default());
+    let _ = model.rust();
+    model
 }
 
 fn codes(model: &Compilation) -> Vec<&'static str> {
