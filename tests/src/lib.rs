@@ -222,7 +222,7 @@ pub fn check_blessed(path: &Path, text: &str) {
 #[must_use]
 pub fn required_path(variable: &str) -> PathBuf {
     let Some(path) = std::env::var_os(variable).map(PathBuf::from) else {
-        panic!("this test needs {variable}, which is not set: see tests/README.md");
+        panic!("this test needs {variable}, which is not set: see contributing/corpus.md");
     };
     assert!(
         path.exists(),

@@ -2,7 +2,7 @@
 //!
 //! A macro's behaviour is its text in `front/Standard.tla`, and the rules for its use are its `@contract` there. A row
 //! adds what only the compiler needs to know. Passes read rows and never name a variant of [`Standard`], so a new row
-//! changes no pass. `CONTRIBUTING.md` has the recipe.
+//! changes no pass. `contributing/recipes.md` has the recipe.
 
 use super::normal::Step;
 use super::resolved::{Expr, MappingMacroId, Model};

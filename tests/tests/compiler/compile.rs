@@ -1,4 +1,6 @@
 //! Tests that larger models compile to Rust without warnings. This module denies all warnings and pedantic lints.
+//!
+//! The Rust of three examples must also match its snapshot.
 
 #![deny(warnings, missing_docs, clippy::all, clippy::pedantic)]
 

@@ -1,4 +1,6 @@
 //! A corpus test of the types that PGo's systems and published algorithms get, each with its configuration.
+//!
+//! In edition 2, no model may convert a stored collection, and nine in ten must have no `Value`.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,5 @@
-//! Compatibility tests with PGo: its models are accepted unchanged and have the same meaning.
+//! Compatibility tests with PGo: its models are accepted unchanged and have the same meaning. A put in its
+//! raftkvs must stay cheap with many keys.
 //!
 //! `PGO_CHECKOUT` names a checkout of PGo. None of its files are copied into this repository.
 

@@ -167,7 +167,7 @@ fn lay_out(published: &PublishedAlgorithm, directory: &Path) {
 /// Returns the algorithms below the directories that `PUBLIC_PLUSCAL` lists.
 fn published() -> Vec<PublishedAlgorithm> {
     let directories = std::env::var_os("PUBLIC_PLUSCAL")
-        .expect("this test needs PUBLIC_PLUSCAL: see tests/README.md");
+        .expect("this test needs PUBLIC_PLUSCAL: see contributing/corpus.md");
     let mut paths = Vec::new();
     std::env::split_paths(&directories).for_each(|d| modules(&d, &mut paths));
     let read = |path: PathBuf| {

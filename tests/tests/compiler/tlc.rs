@@ -1,4 +1,6 @@
 //! Tests that run TLC on the compiler's PlusCal and TLA+ translations.
+//!
+//! A fixture must have the states of its twin in plain PlusCal, and TLC must find the bugs injected into the examples.
 
 use std::collections::HashMap;
 use std::fs;

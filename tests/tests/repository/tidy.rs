@@ -393,6 +393,7 @@ fn files_have_a_module_comment() {
         "examples",
         "raftkv",
         "xtask",
+        "tests/deployment/tests",
         "tests/src",
         "tests/tests",
     ] {
@@ -404,23 +405,6 @@ fn files_have_a_module_comment() {
                 "{name} does not start with a `//!` comment"
             );
         }
-    }
-}
-
-#[test]
-fn every_test_file_is_listed_in_the_readme() {
-    let readme = fs::read_to_string(root().join("tests/README.md")).unwrap();
-    let listed: String = readme
-        .lines()
-        .filter_map(|line| line.strip_prefix("| `")?.split(" |").next())
-        .collect();
-    let tests = rust_files(&root().join("tests/tests"));
-    for path in tests.iter().filter(|path| !path.ends_with("main.rs")) {
-        let name = path.file_stem().unwrap_or_default().to_string_lossy();
-        assert!(
-            listed.contains(&format!("{name}`")),
-            "tests/README.md does not list `{name}`"
-        );
     }
 }
 
