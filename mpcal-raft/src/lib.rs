@@ -1,8 +1,6 @@
 //! State machine replication with Raft. Start with [`StateMachine`] and [`Replica`].
 //!
 #![doc = include_str!("../README.md")]
-//!
-#![doc = include_str!("../GUIDE.md")]
 #![warn(unnameable_types, unreachable_pub)]
 
 mod address_book;

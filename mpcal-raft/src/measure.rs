@@ -1,4 +1,5 @@
-//! The metrics of one replica, which are reported through the `metrics` facade. `GUIDE.md` lists them.
+//! The metrics of one replica, which are reported through the `metrics` facade.
+//! `docs/raft-monitoring.md` lists them.
 
 use metrics::{counter, describe_counter, describe_gauge, gauge, Counter, Gauge};
 

@@ -44,7 +44,7 @@ pub(crate) fn redraw(only: &[Picture]) -> Result<()> {
 
 fn throughput() -> Result<()> {
     let chart = throughput::chart(&fs::read_to_string(
-        root().join("raftkv/docs/performance.md"),
+        root().join("docs/raftkv-performance.md"),
     )?)?;
     Ok(fs::write(
         root().join(DIRECTORY).join("throughput.svg"),

@@ -16,7 +16,7 @@ const OUTPUT_TIMEOUT: Duration = Duration::from_secs(60);
 #[ignore = "needs etcdctl: cargo xtask corpus"]
 fn etcdctl_session_matches_the_documentation() {
     require("etcdctl");
-    let page = include_str!("../../docs/etcd-api.md");
+    let page = include_str!("../../../docs/raftkv-api.md");
     let session = page
         .split("```console\n")
         .find(|block| block.starts_with("$ export ETCDCTL"))

@@ -183,11 +183,20 @@ fn with_free_ports(mut document: Document) -> Document {
     document
 }
 
+/// Returns `true` for raftkv's pages, whose commands need `etcdctl` and a cluster. raftkv's own tests run the session in
+/// `raftkv-api.md`.
+#[cfg(unix)]
+fn needs_raftkv(document: &Document) -> bool {
+    let name = document.path.file_name().unwrap_or_default();
+    name.to_string_lossy().starts_with("raftkv")
+}
+
 #[cfg(unix)]
 fn documented_commands_print_the_output_shown(tools: Option<&Tools>) {
     let command = mpcal_tests::mpcal_build_path();
     let first = env!("CARGO_BIN_EXE_first");
     let failures: Vec<_> = documents()
+        .filter(|document| !needs_raftkv(document))
         .map(with_free_ports)
         .flat_map(|d| transcript::run(&d, command.as_ref(), first.as_ref(), tools.is_some()))
         .collect();
