@@ -49,7 +49,7 @@ const REDUCTIONS: &str =
 /// The variables that set the first seed of the randomized tests.
 const SEEDS: [&str; 3] = ["SEED", "MPCAL_SEED", "RANDOM_SEED"];
 
-/// The workloads of one round. tests/README.md describes the variables.
+/// The workloads of one round. The tests' headers and tests/README.md describe the variables.
 ///
 /// Simulations keep their own numbers of seeds. One seed of raftkv's can take ten seconds, so a common number would
 /// exceed [`HANG_LIMIT`].
