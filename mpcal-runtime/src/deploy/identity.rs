@@ -1,4 +1,4 @@
-//! The identity of a fixed node's stored state. `docs/lost-data.md` has the rule that this module enforces.
+//! The identity of a fixed node's stored state. `docs/storage.md` has the rule that this module enforces.
 //!
 //! A node cannot tell a wiped directory from a first start, nor an old copy from its latest log. Its peers can: each
 //! remembers the [lineage] of the log, as far as it has seen it. Two nodes [compare](protocol) their memories before any
