@@ -3,7 +3,7 @@
 //! The evaluation of a term yields a value and [checks](Check). If the checks hold, the evaluator computes that value
 //! without an error. A term that cannot be encoded yields an opaque value and a *gap*, which stands for its checks.
 //!
-//! Integer overflows and some comparisons of mixed kinds have no check. `docs/proofs.md` lists these limits.
+//! Integer overflows and some comparisons of mixed kinds have no check. `docs/prover-reference.md` lists these limits.
 
 mod actions;
 mod bags;
