@@ -2,7 +2,7 @@
 //!
 //! A reduction changes only the digest of a state, so the search still stores and reports real states. Two states get
 //! one digest only if they are bisimilar: they satisfy the same predicates, and have equivalent successors.
-//! They also have the same evaluation errors, with the exceptions that `docs/reductions.md` lists.
+//! They also have the same evaluation errors, with the exceptions that `docs/checker-reference.md` lists.
 //!
 //! | modules | job |
 //! | --- | --- |

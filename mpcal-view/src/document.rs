@@ -1,4 +1,4 @@
-//! The parts of a run document. Their serialized form is the format that `docs/runs.md` specifies.
+//! The parts of a run document. Their serialized form is the format that `docs/json-report.md` specifies.
 
 use mpcal_values::Value;
 use serde::Serialize;
