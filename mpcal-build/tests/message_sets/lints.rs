@@ -141,3 +141,10 @@ fn a_part_of_a_constant_set_is_bounded() {
         assert!(is_unbounded(set), "{set}");
     }
 }
+
+#[test]
+fn a_name_for_an_infinite_set_is_no_bound() {
+    let body = r"get: while (TRUE) { with (all = Nat; n \in msgs \cap all) { msgs := msgs \cup {n + 1}; }; };";
+    assert_eq!(warnings(body), ["unbounded-set: {n + 1}"]);
+    assert_eq!(warnings(&body.replace("Nat", "1..3")), [""; 0]);
+}

@@ -58,12 +58,16 @@ fn varying_sends<'n>(
         model,
         fixed,
         bounds: HashSet::new(),
+        infinite_sets: HashSet::new(),
     };
     let mut sends = Vec::new();
     section.block.each_step(&mut |step| {
         if let Step::Let { bound, value, .. } | Step::Pick { bound, set: value } = step {
             if finite.is_finite(value) {
                 finite.bounds.insert(*bound);
+            }
+            if finite.mentions_infinite_set(value, &mut HashSet::new()) {
+                finite.infinite_sets.insert(*bound);
             }
         } else if let Step::Write {
             parameter, value, ..
@@ -80,6 +84,8 @@ struct FiniteNames<'m> {
     model: &'m Model,
     fixed: &'m [VariableId],
     bounds: HashSet<BoundId>,
+    /// The names whose value may be an infinite set, as after `with (all = Nat)`.
+    infinite_sets: HashSet<BoundId>,
 }
 
 impl FiniteNames<'_> {
@@ -131,18 +137,19 @@ impl FiniteNames<'_> {
 
     /// Returns `true` if all values of `set` together evidently have finitely many elements.
     fn has_finite_elements(&mut self, set: &Expr) -> bool {
-        self.is_finite(set) && !mentions_infinite_set(self.model, set, &mut HashSet::new())
+        self.is_finite(set) && !self.mentions_infinite_set(set, &mut HashSet::new())
     }
-}
 
-/// Returns `true` if `e` mentions a set such as `Nat`, also through the operators that are not `visited` yet.
-fn mentions_infinite_set(model: &Model, e: &Expr, visited: &mut HashSet<usize>) -> bool {
-    e.any(&mut |e| match &e.kind {
-        ExprKind::Builtin(op, _) => matches!(op.id, Op::Nat | Op::Int | Op::String | Op::Seq),
-        ExprKind::Call(id, _) => {
-            visited.insert(id.index())
-                && mentions_infinite_set(model, &model.operators[id.index()].body, visited)
-        }
-        _ => false,
-    })
+    /// Returns `true` if `e` mentions a set such as `Nat`, also through the operators that are not `visited` yet.
+    fn mentions_infinite_set(&self, e: &Expr, visited: &mut HashSet<usize>) -> bool {
+        e.any(&mut |e| match &e.kind {
+            ExprKind::Builtin(op, _) => matches!(op.id, Op::Nat | Op::Int | Op::String | Op::Seq),
+            ExprKind::Bound(bound) => self.infinite_sets.contains(bound),
+            ExprKind::Call(id, _) => {
+                visited.insert(id.index())
+                    && self.mentions_infinite_set(&self.model.operators[id.index()].body, visited)
+            }
+            _ => false,
+        })
+    }
 }
