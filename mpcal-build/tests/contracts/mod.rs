@@ -161,10 +161,30 @@ fn a_librarys_resource_goes_to_one_mapped_parameter() {
 fn a_loss_that_crashes_leave_out_is_reported() {
     let crashes = ("ASSUME TRUE", r"\* @crashes: 1;");
     assert_silent(&project(LOG, &[crashes]));
-    for rule in ["resets", "loses"] {
+    for (rule, reason) in [
+        ("resets", "reset this whole variable"),
+        ("loses", "leave this variable unchanged"),
+    ] {
         let model = project(LOG, &[crashes, ("keeps", rule)]);
-        model.expect("check M.tla", 0, "a real crash loses state of `Log`");
+        let output = model.expect("check M.tla", 0, "a real crash loses state of `Log`");
+        assert!(output.contains(reason), "{output}");
     }
+}
+
+#[test]
+fn a_reset_of_one_nodes_part_is_checked_without_a_warning() {
+    let block = r"
+\* @contract
+\*   crash: resets;
+mapping macro Cache { read { yield $variable; } write { yield $value; } }
+\* @durable
+archetype Writer(ref cache[_]) { fill: cache[self] := 1; look: assert cache[self] = 1; }
+variables cache = [id \in Ids |-> 0];
+process (writer \in Ids) == instance Writer(ref cache[_]) mapping cache[_] via Cache;";
+
+    let model = project(block, &[("ASSUME TRUE", r"\* @crashes: 1;")]);
+    assert_silent(&model);
+    model.expect("verify M.tla", 1, "NodeCrash");
 }
 
 #[test]

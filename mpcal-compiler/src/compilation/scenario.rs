@@ -50,7 +50,7 @@ impl Compilation {
             .max(self.scenario.implied_crashes());
         let count = self.scenario.crashes.or(default);
         if matches!(count, Some(1..)) {
-            crate::front::check::warn_volatile_resources(model, out);
+            crate::front::check::warn_volatile_resources(model, normal, out);
         }
 
         match count {

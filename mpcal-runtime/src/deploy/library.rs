@@ -17,7 +17,8 @@ use crate::wal::Wal;
 /// The resource of a mapping macro that has the annotation `@resource: some_crate::Type;`.
 ///
 /// A generated node opens one for each of its processes that maps a variable via that macro, unless the program calls
-/// the parameter's `bind_` method. The model checker assumes that a crash leaves the mapped variable unchanged.
+/// the parameter's `bind_` method. The model checker assumes that a crash leaves the mapped variable unchanged, unless
+/// the macro's contract has `crash: resets`.
 pub trait LibraryResource: MappingMacro + Sized {
     /// Opens the resource while the node starts. This method must not wait for peers.
     ///
