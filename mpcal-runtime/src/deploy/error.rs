@@ -40,13 +40,16 @@ impl Error {
 
     /// Creates the error for a node's log that cannot be opened.
     pub(super) fn of_log(error: std::io::Error, path: &Path) -> Self {
-        let path = path.display();
+        // Most causes name their file, which may be a segment or the watermark.
+        let path = path.display().to_string();
+        let is_named = error.to_string().contains(&path);
+        let subject = if is_named { "the log" } else { &path };
         if error.kind() != std::io::ErrorKind::InvalidData {
-            return Self::from(error).about(format!("cannot open {path}"));
+            return Self::from(error).about(format!("cannot open {subject}"));
         }
 
         Self::new(format!(
-            "cannot open {path}: {error}. Only if a file is lost or corrupt, move {path} and {path}.* away, and then \
+            "cannot open {subject}: {error}. Only if a file is lost or corrupt, move {path} and {path}.* away, and then \
              restore every node from one backup; a model that tolerates a lost disk needs no backup"
         ))
     }
@@ -111,5 +114,25 @@ pub(super) fn list(names: impl IntoIterator<Item = impl fmt::Display>) -> String
         "none".to_owned()
     } else {
         names.join(", ")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_cause_of_a_corrupt_log_names_its_file_once() {
+        for (cause, start) in [
+            (
+                "data/a.wal: corrupt",
+                "cannot open the log: data/a.wal: corrupt.",
+            ),
+            ("corrupt", "cannot open data/a.wal: corrupt."),
+        ] {
+            let error = io::Error::new(io::ErrorKind::InvalidData, cause);
+            let message = Error::of_log(error, Path::new("data/a.wal")).to_string();
+            assert!(message.starts_with(start), "{message}");
+        }
     }
 }
