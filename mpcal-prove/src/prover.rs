@@ -247,9 +247,9 @@ impl<'p> Prover<'p> {
         prover.run(engine, progress);
 
         let mut report = prover.report;
-        report
-            .notes
-            .push("the contracts of recursive operators are neither used nor proved".to_owned());
+        report.notes.push(
+            "the specifications of recursive operators are neither used nor proved".to_owned(),
+        );
         (report.verdict == Verdict::Proved).then_some(report)
     }
 

@@ -22,8 +22,8 @@ use crate::report::Error;
 use crate::solver::Solvers;
 use crate::terms::{apply, behaviour, init_and_next, named, reachable, span};
 
-const NOT_COVERED: &str = "the proof does not cover the configured instance";
-const MAYBE_NOT_COVERED: &str = "the proof may not cover the configured instance";
+const NOT_COVERED: &str = "the proof does not cover the configured constants";
+const MAYBE_NOT_COVERED: &str = "the proof may not cover the configured constants";
 
 /// An entry of the configuration whose effect the proof may have missed.
 pub(super) struct Doubt {
@@ -120,7 +120,7 @@ pub(super) fn check(
             pinned.spec(),
             Problem::new(&pinned, configuration, &options),
         ) else {
-            return Ok(Some(refusal("it does not compile")));
+            return Ok(Some(refusal("the model does not compile with them")));
         };
         let gap = violated_assumption(configured, general);
         if gap
@@ -169,13 +169,13 @@ pub(super) fn check(
         });
         if let Some(reason) = broken {
             let help =
-                "keep the configured value with `--pin`, or check the instance with `verify`";
+                "keep the configured value with `--pin`, or check these constants with `verify`";
             return Ok(Some(refusal(&reason).help(help)));
         }
 
         let warning = Diagnostic::warning("vacuous-proof", first.span, MAYBE_NOT_COVERED);
         Ok(Some(with_doubts(warning).help(
-            "check that instance with `verify`, or raise `--search-time`",
+            "check these constants with `verify`, or raise `--search-time`",
         )))
     })
 }
@@ -199,7 +199,7 @@ fn violated_assumption(configured: &Spec, general: &Spec) -> Option<Diagnostic> 
 
         single.assumptions = vec![assumption.clone()];
         let reason = match evaluation::compile(&single) {
-            Err(SetupError::FalseAssumption(_)) => "this assumption is false for it".to_owned(),
+            Err(SetupError::FalseAssumption(_)) => "this assumption is false for them".to_owned(),
             Err(SetupError::Assumption(error)) if error.kind == ErrorKind::Stopped => {
                 unfinished = Some(span(written.term.location));
                 continue;
@@ -222,7 +222,7 @@ fn violated_assumption(configured: &Spec, general: &Spec) -> Option<Diagnostic> 
     Some(
         warning
             .because("the evaluation of this assumption has reached a limit")
-            .help("check that instance with `verify`"),
+            .help("check these constants with `verify`"),
     )
 }
 
@@ -273,7 +273,7 @@ fn broken_induction(
         if let Some(Failure::Invariant(name) | Failure::Property(name, _)) =
             refutation.map(|found| found.violation.failure)
         {
-            reason = Some(format!("{name} is not inductive there"));
+            reason = Some(format!("{name} is not inductive for them"));
         }
         reason.is_some()
     });

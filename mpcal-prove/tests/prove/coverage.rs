@@ -19,19 +19,19 @@ fn check_entry(definitions: &str, next: &str, entry: &str, [bad, good]: [&str; 2
     let body = |value: &str| module(&format!("{definitions} == {value}"), next);
 
     let text = check(&body(good), &configuration, Proved);
-    assert!(!text.contains("configured instance"), "{text}");
+    assert!(!text.contains("configured constants"), "{text}");
 
     let text = check(&body(bad), &configuration, Proved);
     assert_contains(
         text.lines().next().unwrap(),
-        "may not cover the configured instance",
+        "may not cover the configured constants",
     );
 
     let mut searching = options();
     searching.search_time = Duration::from_secs(120);
     let report = try_prove(&body(bad), &configuration, &searching).unwrap();
     assert_eq!(report.verdict, Unknown, "{report}");
-    assert_contains(&report.summary, "does not cover the configured instance");
+    assert_contains(&report.summary, "does not cover the configured constants");
 }
 
 #[test]
@@ -55,7 +55,7 @@ fn a_configured_operator_must_have_its_type() {
     let configuration = format!("{BEHAVIOUR} CONSTANTS Nil = Nil F <- D");
     let text = check(&module(definitions, "x' = F(x)"), &configuration, Unknown);
     assert_contains(&text, "`F <- D` may not have the assumed type");
-    assert_contains(&text, "Inv is not inductive there");
+    assert_contains(&text, "Inv is not inductive for them");
 
     // The second operator fails above 9, which `x` never exceeds.
     for result in ["ELSE 0", "ELSE <<0>>[n - 8]"] {

@@ -346,7 +346,10 @@ impl<'p> Encoder<'p> {
             .any(|subject| ptr::eq(*subject, definition))
         {
             return self.cx.reject(
-                format!("the contract of `{0}` uses `{0}` itself", definition.name),
+                format!(
+                    "the specification of `{0}` uses `{0}` itself",
+                    definition.name
+                ),
                 "state it in terms of the arguments and the result",
             );
         }

@@ -209,7 +209,10 @@ impl<'p> Encoder<'p> {
                     "give it the same parameters; a postcondition has one more, for the result",
                 ),
             };
-            this.expect(this.cx.scalar(&value, sort), "the contract has a value")
+            this.expect(
+                this.cx.scalar(&value, sort),
+                "the specification has a value",
+            )
         })
     }
 
