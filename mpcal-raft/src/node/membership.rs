@@ -319,8 +319,8 @@ fn check_releases(membership: &Membership, order: &Order) -> Result<()> {
     let old: Vec<_> = membership.members.keys().filter(is_old).collect();
     if is_return && !old.is_empty() {
         return Err(Error::Invalid(format!(
-            "node {id} cannot be demoted or added again, because the members {old:?} have not announced a release \
-             after 0.1.3: start, upgrade or remove them"
+            "node {id} cannot be demoted or added again, because the members {old:?} have not announced their \
+             release, so they either have not started yet or still run 0.1.3: start, upgrade or remove them"
         )));
     }
     Ok(())

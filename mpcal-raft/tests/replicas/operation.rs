@@ -487,7 +487,8 @@ fn a_demotion_is_refused_while_the_release_of_a_member_is_unknown() {
     simulate(|| async {
         let [one, _two, _three] = found().await?;
         one.add_learner(4, address(4)).await?;
-        assert_fails(one.demote(2).await, "the members [4] have not announced");
+        let refusal = "[4] have not announced their release, so they either have not started yet";
+        assert_fails(one.demote(2).await, refusal);
         Ok::<_, Error>(())
     });
 }
