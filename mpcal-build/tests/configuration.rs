@@ -16,6 +16,7 @@ mod project;
 #[cfg(feature = "prove")]
 mod proofs;
 mod reductions;
+mod traces;
 mod verdicts;
 
 use project::Project;

@@ -19,10 +19,11 @@ use std::path::{Path, PathBuf};
 use clap::Subcommand;
 use mpcal_check::trace::{validate_run, Divergence, Recording, Step, ValidationOptions, Verdict};
 use mpcal_check::Interpreted;
+use mpcal_compiler::Compilation;
 use serde_json::json;
 
 use super::files::print;
-use super::{itf, report, Exit, MessageFormat};
+use super::{itf, report, route, Exit, MessageFormat};
 use crate::Config;
 
 /// Validate the recorded steps of a running system against its model.
@@ -157,6 +158,37 @@ impl Trace {
 }
 
 impl Check {
+    /// Compiles the model with its properties, and prints the diagnostics.
+    fn compile(&self, config: &Config, format: MessageFormat) -> Result<Compilation, Exit> {
+        let unreadable = |error| report::file_error(format, &error);
+        let compilation = config.compilation(&self.file).map_err(unreadable)?;
+        if compilation.checkable_model().is_some() && !compilation.has_errors() {
+            report::show(compilation.sources(), &compilation.diagnostics(), format);
+            return Ok(compilation);
+        }
+
+        // `verify` falls back to the translation for a name such as `Next`, but a log is matched against archetypes.
+        let sources = compilation.sources();
+        let configuration = config.configuration_of(&self.file).map_err(unreadable)?;
+        let spec = route::compile_checkable(sources.model(), configuration.as_ref(), config);
+        let mut diagnostics = compilation.diagnostics();
+        for error in &mut diagnostics {
+            if error.code == "unknown-name" && !spec.has_errors() {
+                let name = sources.slice(error.primary.span);
+                error.message = format!(
+                    "`trace check` cannot evaluate `{name}`, which only the TLA+ translation defines"
+                );
+                error.fix = None;
+                error.help = Some(
+                    "pass `--config` with a configuration that lacks this property, and check it with `verify`"
+                        .to_owned(),
+                );
+            }
+        }
+        report::show(sources, &diagnostics, format);
+        Err(Exit::Failure)
+    }
+
     fn run(&self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
         super::page::check_destination(self.html.as_deref(), format)?;
         super::files::add_outputs(&[&self.html, &self.itf], format)?;
@@ -172,9 +204,7 @@ impl Check {
             None => None,
         };
 
-        let compilation = report::compile(&config, &self.file, format, |c| {
-            c.checkable_model().is_some()
-        })?;
+        let compilation = self.compile(&config, format)?;
         let most = self.max_states.unwrap_or(100_000 + 4 * recording.len());
         let validation = mpcal_compiler::with_stack(|| {
             let model = Interpreted::new(&compilation)?;

@@ -1,0 +1,40 @@
+//! Tests of what trace validation reports apart from its verdict.
+
+use crate::project::Project;
+
+const MODEL: &str = r"---- MODULE m ----
+EXTENDS Naturals, Sequences, TLC
+(* --mpcal M {
+  archetype Idler() { idle: while (TRUE) { skip; }; }
+  variables seed \in 1..2500;
+  process (idler = 1) == instance Idler();
+} *)
+Moves == ENABLED Next
+Misspelt == ENABLED Nxet
+====";
+
+#[test]
+fn a_name_of_the_translation_is_unsupported_and_not_unknown() {
+    let log = r#"{"archetype":"Idler","id":1,"label":"idle","time":1,"accesses":[]}"#;
+    let check = |model: &str, configuration: &str, part: &str| {
+        let files = [
+            ("m.tla", model),
+            ("m.cfg", configuration),
+            ("run.jsonl", log),
+        ];
+        Project::new(&files).expect("trace check m.tla run.jsonl", 1, part)
+    };
+
+    let correct = MODEL.replace("Nxet", "Next");
+    let output = check(
+        &correct,
+        "SPECIFICATION Spec INVARIANT Moves",
+        "cannot evaluate `Next`",
+    );
+    assert!(output.contains("`--config`"), "{output}");
+    check(
+        MODEL,
+        "SPECIFICATION Spec INVARIANT Misspelt",
+        "there is no `Nxet`",
+    );
+}
