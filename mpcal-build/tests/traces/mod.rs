@@ -1,5 +1,9 @@
 //! Tests of what trace validation reports apart from its verdict.
 
+use mpcal_check::trace::{validate_run, Recording, ValidationOptions};
+use mpcal_check::Interpreted;
+use mpcal_compiler::{Compilation, Options, Source};
+
 use crate::project::Project;
 
 const MODEL: &str = r"---- MODULE m ----
@@ -37,4 +41,29 @@ fn a_name_of_the_translation_is_unsupported_and_not_unknown() {
         "SPECIFICATION Spec INVARIANT Misspelt",
         "there is no `Nxet`",
     );
+}
+
+#[test]
+fn progress_is_reported_among_the_initial_states() {
+    let source = Source::new("m.tla", MODEL.replace("Nxet", "Next"));
+    let configured = Options {
+        configuration: Some(Source::new("m.cfg", "SPECIFICATION Spec")),
+        ..Options::default()
+    };
+    let options = ValidationOptions {
+        open: &[],
+        most: 10_000,
+        behaviour: false,
+    };
+
+    let state_counts = mpcal_compiler::with_stack(|| {
+        let model = Interpreted::new(&Compilation::new(source, &|_| None, configured)).unwrap();
+        let mut state_counts = Vec::new();
+        validate_run(&model, &Recording::default(), &options, &mut |progress| {
+            state_counts.push(progress.states);
+        })
+        .unwrap();
+        state_counts
+    });
+    assert_eq!(state_counts, [1_000, 2_000]);
 }

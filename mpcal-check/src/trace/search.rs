@@ -123,6 +123,9 @@ const SUSPICIOUS_STALL: usize = 200;
 /// The work without progress that a search may always do. Beyond that, its limit is a quarter of its states.
 const MIN_STALL_LIMIT: usize = 25_000;
 
+/// The work between two progress reports.
+const REPORT_INTERVAL: usize = 1_000;
+
 /// A recording and its model, with the analyses that all searches share.
 pub(super) struct Problem<'m> {
     model: &'m Interpreted,
@@ -245,6 +248,8 @@ pub(super) struct TraceSearch<'m> {
     work: usize,
     /// The value of `work` when `furthest` last changed.
     work_at_progress: usize,
+    /// The value of `work` at the last progress report.
+    work_at_report: usize,
     heuristics: Heuristics,
     /// `true` if the search never evicts the states of old nodes from memory. This is set when the caller wants the
     /// verdict to include the sequence of model states that matches the recording.
@@ -367,6 +372,7 @@ impl<'m> TraceSearch<'m> {
             furthest: 0,
             work: 0,
             work_at_progress: 0,
+            work_at_report: 0,
             heuristics,
             keeps_all,
             has_skipped: Cell::default(),
@@ -392,8 +398,8 @@ impl<'m> TraceSearch<'m> {
         let start = Cut::start(self.logs, &self.ranking);
         for state in &self.problem.initial {
             self.add_node(state.clone(), start.clone(), PathSummary::default(), None);
+            self.report_progress(on_progress);
         }
-        let mut reported = 0;
         while let Some((_, at, Reverse(n))) = self.queue.pop() {
             // Accept any complete match that violates no invariant, even if another candidate has a higher priority.
             let is_found = self.nodes[self.furthest].taken == self.logs.len
@@ -439,17 +445,7 @@ impl<'m> TraceSearch<'m> {
             if let Some(candidate) = candidates.get(n).copied() {
                 self.try_candidate(at, n, candidate);
             }
-            if self.work >= reported + 1_000 {
-                reported = self.work;
-                let explained = self.nodes[self.furthest].taken;
-                let all = self.logs.len;
-                let states = self.nodes.len();
-                on_progress(Progress {
-                    explained,
-                    all,
-                    states,
-                });
-            }
+            self.report_progress(on_progress);
         }
         let is_final = self.problem.contradiction().is_some() || !self.has_skipped.get();
         let (divergence, origins) = self.divergence();
@@ -460,6 +456,18 @@ impl<'m> TraceSearch<'m> {
             },
             origins,
         )
+    }
+
+    /// Calls `on_progress` if enough work has been done since the last call.
+    fn report_progress(&mut self, on_progress: &mut dyn FnMut(Progress)) {
+        if self.work >= self.work_at_report + REPORT_INTERVAL {
+            self.work_at_report = self.work;
+            on_progress(Progress {
+                explained: self.nodes[self.furthest].taken,
+                all: self.logs.len,
+                states: self.nodes.len(),
+            });
+        }
     }
 
     fn contents(&self, at: usize) -> Option<&NodeContents> {
