@@ -72,7 +72,7 @@ impl<'p> Encoder<'p> {
         let guard = premise & Formula::all(unfolding.calls.iter().map(|call| call.hypothesis));
         for check in unfolding.checks.iter().chain([&conclusion]) {
             self.recursions.obligations.push(Failure {
-                step: format!("the specification of {}", recursion.operator).into(),
+                step: format!("the contract of {}", recursion.operator).into(),
                 location: self.cx.location.get(),
                 guard,
                 passed: Rc::default(),
