@@ -84,6 +84,7 @@ const DEVIATIONS: &[(&str, &str)] = &[
         "bug_123.tla",
         "the mapped name is not an argument, which is reported only after the misuse of the parameter is fixed",
     ),
+    ("MPCalKindMatching.tla", "a step may assign to a part of an element of a `ref` parameter"),
     ("DontEatMyLabels.tla", "redefines `SubSeq` of Sequences, so SANY rejects the module"),
     ("MPCalScopeBleed.tla", "a procedure and a process that mention each other's variables"),
 ];
