@@ -15,6 +15,10 @@ const MAX_BACKOFF: u32 = 63;
 /// The backoff below which a driver still yields at each wake-up. Even under load, some yields gain nothing.
 const BACKOFF_THRESHOLD: u32 = 8;
 
+/// The greatest number of yields before a turn. Callers that another worker has stolen submit after the first yield, and
+/// a batch that is split then stays split, with an fsync for each part.
+const MAX_YIELDS: u32 = 4;
+
 /// The state of a driver's exponential backoff.
 #[derive(Default)]
 pub(super) struct Gathering {
@@ -33,7 +37,13 @@ impl Gathering {
         }
 
         let count_before = watched.change_count();
-        requeue().await;
+        for _ in 0..MAX_YIELDS {
+            let count = watched.change_count();
+            requeue().await;
+            if watched.change_count() == count {
+                break;
+            }
+        }
 
         self.backoff = if watched.change_count() == count_before {
             MAX_BACKOFF.min(2 * self.backoff + 1)
