@@ -2,11 +2,15 @@
 //!
 //! It is on the node's own port, and has the cluster's authentication. The request is `true` if it asks for variables.
 //! The response is a [`NodeReport`] in JSON, which unlike the positional encoding survives the addition of fields.
+//!
+//! An idle node opens no connections, so it would not know that its peers refuse it. The node therefore tries a handshake
+//! with each peer before it answers. It stores no result, so a refusal is reported exactly as long as it lasts.
 
 use std::io;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use futures_util::future::{join, join_all};
 use tracing::Instrument;
 
 use super::cluster::NodeSpec;
@@ -21,6 +25,9 @@ const CHANNEL: &str = "mpcal.status";
 
 /// The time that a connection has to send its request.
 const REQUEST_TIME: Duration = Duration::from_secs(5);
+
+/// The time that a peer has for a trial handshake. A report may take as long, so the command allows for it.
+const TRIAL_TIME: Duration = Duration::from_secs(1);
 
 pub(super) const VARIABLES_REFUSED: &str =
     "variables are users' data: to serve them, set `expose_variables = true` in the node's cluster file";
@@ -48,8 +55,49 @@ async fn answer(mut control: Control, node: Weak<NodeCore>) -> io::Result<()> {
     let core = node.upgrade().ok_or(io::ErrorKind::NotConnected)?;
 
     let disclosure = core.allowed_disclosure(wants_variables);
-    let report = core.report(disclosure.unwrap_or(Disclosure::Nothing)).await;
+    let report = core.report(disclosure.unwrap_or(Disclosure::Nothing));
+
+    let mut peers = core.health.nodes.lock().clone();
+    peers.retain(|peer| peer.name != core.spec().name);
+    let mut trials = Vec::new();
+    for peer in &peers {
+        trials.push(find_refusal(peer, &core.cluster.settings.mailboxes));
+    }
+
+    let (mut report, refusals) = join(report, join_all(trials)).await;
+    for (peer, refusal) in peers.iter().zip(refusals) {
+        if let Some(refusal) = refusal {
+            report.add_refusal(peer, refusal);
+        }
+    }
     control.send(&serde_json::to_string(&report)?).await
+}
+
+/// Tries a handshake with `peer`, and returns the reason if either side refuses the other's credentials.
+///
+/// Returns `None` for a peer that cannot be reached, because a network may let connections through in one direction only.
+async fn find_refusal(peer: &NodeSpec, config: &MailboxConfig) -> Option<String> {
+    use io::ErrorKind::{ConnectionRefused, InvalidData, PermissionDenied};
+
+    let address = peer.address.channel(CHANNEL);
+    let trial = host::timeout(TRIAL_TIME, Control::connect(&address, config));
+    let error = trial.await.ok()?.err()?;
+
+    // The handshake's errors have a message, and those of the operating system have none.
+    let is_explained = error.get_ref().is_some()
+        && matches!(
+            error.kind(),
+            ConnectionRefused | InvalidData | PermissionDenied
+        );
+    if is_explained {
+        return Some(error.to_string());
+    }
+
+    // A peer that refuses a certificate may close the connection without a reason.
+    let uses_tls = config.connects_with_tls();
+    (uses_tls && Control::is_closed_by_peer(&error)).then(|| {
+        "the peer closed the connection during the handshake: its log says why, unless it runs release 0.1.4".to_owned()
+    })
 }
 
 /// Asks `node` for its status. It leaves its variables out unless its own cluster file allows them.

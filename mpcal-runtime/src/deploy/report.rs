@@ -282,24 +282,32 @@ impl NodeReport {
     }
 
     fn add_peer(&mut self, outbox: &OutboxStatus) {
-        let peers = &mut self.peers;
-        let found = peers.binary_search_by(|peer| peer.address.cmp(&outbox.address));
-        let position = found.unwrap_or_else(|position| {
-            let address = outbox.address.clone();
-            peers.insert(
-                position,
-                PeerReport {
-                    address,
-                    ..PeerReport::default()
-                },
-            );
-            position
-        });
-
-        let peer = &mut peers[position];
+        let peer = self.peer(&outbox.address);
         peer.connected |= outbox.is_connected;
         if let Some(error) = outbox.current_error() {
             peer.error = Some(error.clone());
         }
+    }
+
+    /// Records that a handshake with `node` has just failed for `reason`. The error of a link takes precedence.
+    #[cfg(feature = "deploy")]
+    pub(super) fn add_refusal(&mut self, node: &super::NodeSpec, reason: String) {
+        let peer = self.peer(&node.address.to_string());
+        peer.node = Some(node.name.clone());
+        peer.error.get_or_insert(reason);
+    }
+
+    fn peer(&mut self, address: &str) -> &mut PeerReport {
+        let peers = &mut self.peers;
+        let found = peers.binary_search_by(|peer| peer.address.as_str().cmp(address));
+        let position = found.unwrap_or_else(|position| {
+            let peer = PeerReport {
+                address: address.to_owned(),
+                ..PeerReport::default()
+            };
+            peers.insert(position, peer);
+            position
+        });
+        &mut peers[position]
     }
 }

@@ -101,9 +101,7 @@ impl Display for PeerReport {
         match &self.error {
             Some(error) => write!(f, "unreachable: {error}"),
             None if self.connected => f.write_str("connected"),
-            None => f.write_str(
-                "unknown: this node has no message for it, and so has not tried to connect",
-            ),
+            None => f.write_str("not connected: this node has no message for it"),
         }
     }
 }

@@ -12,6 +12,12 @@ use tokio::process::Command;
 use crate::program::{http, line_with, Program, PROGRAM};
 use crate::wiring::{locks, LIMIT};
 
+// The stages of a change from the secret `old` to the secret `new`.
+const OLD: &str = "mailboxes = { secret_file = 'old' }";
+const ACCEPTING: &str =
+    "mailboxes = { secret_file = 'old', also_accept = { secret_file = 'new' } }";
+const SWITCHED: &str = "mailboxes = { secret_file = 'new', also_accept = { secret_file = 'old' } }";
+
 /// The files and addresses of a lock server and one client.
 struct Site {
     directory: tempfile::TempDir,
@@ -46,6 +52,13 @@ impl Site {
         let path = self.directory.path().join(name);
         std::fs::write(&path, text).unwrap();
         path
+    }
+
+    /// Writes the secret files `old` and `new`.
+    fn write_secrets(&self) {
+        for name in ["old", "new"] {
+            std::fs::write(self.directory.path().join(name), name.repeat(8)).unwrap();
+        }
     }
 
     /// Starts both nodes from the file `cluster.toml`, and takes the lock.
@@ -169,6 +182,28 @@ async fn a_wrong_port_is_logged_diagnosed_and_resolved() -> Result<()> {
     client.signal("HUP")?;
     line_with(&mut client.log, "unreachable-peer: resolved").await?;
     site.status("No fault found").await;
+    Ok(())
+}
+
+#[tokio::test]
+async fn an_idle_cluster_reports_a_refusal_as_long_as_it_lasts() -> Result<()> {
+    let site = Site::new();
+    site.write_secrets();
+    let file = site.file("cluster.toml", OLD, site.server);
+    let mut client = Program::node(&file, "client").await?;
+    let switched = site.file("own.toml", SWITCHED, site.server);
+    let _server = Program::node(&switched, "server").await?;
+
+    // Both nodes admit the command, and neither has a message for the other.
+    let refusal = "`client` refuses `server`: the nodes have different secrets";
+    assert_eq!(site.status(refusal).await.0, Some(1));
+
+    client.child.kill().await?;
+    site.file("cluster.toml", ACCEPTING, site.server);
+    let _client = Program::node(&file, "client").await?;
+    let (_, text) = site.status("`client` at 10.0.0.2:7000: running").await;
+    assert!(!text.contains("refuses"), "{text}");
+    assert_eq!(site.status("No fault found").await.0, Some(0));
     Ok(())
 }
 

@@ -53,6 +53,12 @@ impl Control {
         config.heartbeat.saturating_mul(MISSED_HEARTBEATS + 1)
     }
 
+    /// Returns `true` if `error` says that the peer has accepted a connection, and then closed it.
+    pub(crate) fn is_closed_by_peer(error: &io::Error) -> bool {
+        use io::ErrorKind::{BrokenPipe, ConnectionReset, UnexpectedEof};
+        matches!(error.kind(), BrokenPipe | ConnectionReset | UnexpectedEof)
+    }
+
     pub(crate) async fn connect(to: &Address, config: &MailboxConfig) -> io::Result<Self> {
         Self::connect_from(to, 0, config).await
     }

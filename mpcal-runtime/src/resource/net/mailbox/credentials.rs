@@ -105,6 +105,12 @@ impl MailboxConfig {
         self.own_credentials().authenticates()
     }
 
+    /// Returns `true` if the node connects with a certificate.
+    #[cfg(feature = "deploy")]
+    pub(crate) fn connects_with_tls(&self) -> bool {
+        self.own_credentials().uses_tls
+    }
+
     pub(super) fn own_credentials(&self) -> Requirement<'_> {
         self.requirements()[0]
     }
