@@ -6,6 +6,7 @@ mod diagnosis;
 mod http;
 mod options;
 mod prometheus;
+mod reload;
 mod spawned;
 mod status;
 
@@ -164,7 +165,7 @@ impl Definition {
         tokio::select! {
             ended = console::attach(console, Box::pin(node.tasks.run_until(shutdown))) => ended.map(drop),
             never = status::serve(status_requests, vec![core.clone()]) => match never {},
-            never = self.reload_on(hangups, options.own_file(), &core) => match never {},
+            never = self.reload_on(hangups, &options, &core) => match never {},
         }
     }
 
@@ -173,12 +174,12 @@ impl Definition {
     async fn reload_on(
         &self,
         mut hangups: process::Signals,
-        path: Option<&Path>,
+        options: &NodeOptions,
         node: &NodeCore,
     ) -> std::convert::Infallible {
         loop {
             hangups.next().await;
-            if let Some(Err(error)) = path.map(|path| self.reload(path, node)) {
+            if let Err(error) = self.reload(options, node) {
                 tracing::error!("keeping the current peers: {error}");
             }
         }

@@ -225,21 +225,6 @@ impl Definition {
         let name = cluster.nodes[0].name.clone();
         Ok((cluster, name))
     }
-
-    /// Updates the peers of `node` from the cluster file at `path`.
-    pub(super) fn reload(&self, path: &Path, node: &NodeCore) -> Result<()> {
-        let cluster = self.load(path)?;
-        let (_, identity) = self.survey(&cluster.constants, &cluster.settings.initial)?;
-        if identity != node.identity {
-            return Err(Error::new(
-                "the constants and the initial values of global variables change only when all nodes restart",
-            ));
-        }
-
-        node.update_peers(&cluster.nodes, &cluster.settings)?;
-        tracing::info!("updated the peers from {}", path.display());
-        Ok(())
-    }
 }
 
 /// Returns the node's name from `MPCAL_NODE`, or else the node that is named like this machine.

@@ -72,6 +72,8 @@ impl<C: Any + Send + Sync> SpawnedNode<C> {
     /// Reads the peers from the cluster file again, as `SIGHUP` makes `main` do. A member that has joined follows its
     /// cluster by itself, so the call has no effect there.
     ///
+    /// Any other change, such as a new secret, needs a restart. The call logs a warning that names it.
+    ///
     /// # Errors
     /// Fails, and changes nothing, if the file is invalid, has other constants, or gives this node other processes.
     pub fn reload(&self) -> Result<()> {
@@ -145,8 +147,7 @@ impl Definition {
 
 impl Supervision {
     fn reload(&self) -> Result<()> {
-        let path = self.options.own_file();
-        path.map_or(Ok(()), |path| self.definition.reload(path, &self.core))
+        self.definition.reload(&self.options, &self.core)
     }
 
     fn backup(&self, directory: PathBuf) -> Boxed<Result<Backup>> {

@@ -10,6 +10,7 @@ use mpcal_test_support::free_address;
 use tokio::process::Command;
 
 use crate::program::{http, line_with, Program, PROGRAM};
+use crate::warnings::Warnings;
 use crate::wiring::{locks, LIMIT};
 
 // The stages of a change from the secret `old` to the secret `new`.
@@ -277,6 +278,36 @@ async fn spawned_nodes_reload_back_up_and_shut_down() -> Result<()> {
         .await?;
     again.shut_down().await?;
     Ok(server.shut_down().await?)
+}
+
+#[tokio::test]
+async fn a_reload_names_the_changes_that_need_a_restart() -> Result<()> {
+    let site = Site::new();
+    site.write_secrets();
+    let file = site.file("cluster.toml", OLD, site.server);
+    let options = NodeOptions::cluster(&file).node("client");
+    let data = site.directory.path().join("elsewhere");
+    let client = locks::deployment().spawn(options.data(data)).await?;
+    let warnings_of_reload = |settings: &str| {
+        site.file("cluster.toml", settings, free_address());
+        let warnings = Warnings::capture();
+        client.reload().unwrap();
+        warnings.text()
+    };
+
+    assert_eq!(warnings_of_reload(OLD), "");
+    assert_has(
+        &warnings_of_reload(ACCEPTING),
+        &["changes to `[mailboxes]` in", "restart it"],
+    );
+    assert_has(
+        &warnings_of_reload(&format!("{OLD}\ndrain = '1s'")),
+        &["changes to `drain` in"],
+    );
+
+    std::fs::write(site.directory.path().join("old"), "other".repeat(8))?;
+    assert_has(&warnings_of_reload(OLD), &["changes to `[mailboxes]` in"]);
+    Ok(client.shut_down().await?)
 }
 
 #[tokio::test]

@@ -105,6 +105,21 @@ impl MailboxConfig {
         self.own_credentials().authenticates()
     }
 
+    /// Returns `true` if `other` uses and accepts the same secrets, and reads its certificates from the same files.
+    #[cfg(feature = "deploy")]
+    pub(crate) fn has_same_credentials(&self, other: &Self) -> bool {
+        #[cfg(feature = "tls")]
+        if self.accepting_tls().map(Tls::source) != other.accepting_tls().map(Tls::source) {
+            return false;
+        }
+
+        let summary = |way: Requirement<'_>| {
+            let secret = way.secret.map(|secret| (secret.epoch(), secret.sign(&[])));
+            (secret, way.uses_tls)
+        };
+        self.requirements().map(summary) == other.requirements().map(summary)
+    }
+
     /// Returns `true` if the node connects with a certificate.
     #[cfg(feature = "deploy")]
     pub(crate) fn connects_with_tls(&self) -> bool {

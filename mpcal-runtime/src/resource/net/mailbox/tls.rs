@@ -267,6 +267,12 @@ impl Tls {
         Ok(true)
     }
 
+    /// Returns the files and the name from which this configuration was read, for a comparison with another.
+    #[cfg(feature = "deploy")]
+    pub(super) fn source(&self) -> impl PartialEq + '_ {
+        (&self.0.paths, &self.0.name)
+    }
+
     /// Returns the credentials for a new handshake, after reloading them if that is due.
     fn credentials(&self) -> Arc<Credentials> {
         let (now, mut read_at) = (host::now(), self.0.read_at.lock());
