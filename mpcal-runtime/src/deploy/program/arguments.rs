@@ -41,6 +41,15 @@ Options of --join:
 
 const BASE_PORT: u16 = 7000;
 
+/// The flags that select a command which runs no node.
+const COMMAND_FLAGS: [&str; 5] = [
+    "print-cluster",
+    "status",
+    "backup",
+    "verify-backup",
+    "restore",
+];
+
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Command {
     Help,
@@ -81,8 +90,37 @@ impl Command {
             Ok(None) => Ok(Self::Help),
             Err(error) => Err(error.to_string()),
         };
-        command.map_err(|message| Error::new(format!("{message}\n\n{}", USAGE.trim_end())))
+        command.map_err(with_usage)
     }
+}
+
+/// Parses the arguments of a program that has its own `main`, and so can only run one node.
+pub(super) fn parse_node(arguments: impl Iterator<Item = OsString>) -> Result<NodeOptions> {
+    if let Some(flags) = Flags::read(Parser::from_args(arguments)).map_err(with_usage)? {
+        // This comes first, because no further flag would make such a command work.
+        if let Some(name) = COMMAND_FLAGS
+            .iter()
+            .find(|name| flags.0.contains_key(**name))
+        {
+            return Err(Error::new(format!(
+                "`--{name}` is not available, because this program only runs a node: use a program that calls \
+                 `Deployment::main` for the same model"
+            )));
+        }
+
+        if let Command::Node(options) = flags.into_command().map_err(with_usage)? {
+            return Ok(*options);
+        }
+    }
+
+    let forms = "`--cluster FILE [--node NAME]` or `--join ADDRESS --id ID`";
+    Err(Error::new(format!(
+        "this program runs one node: pass {forms}"
+    )))
+}
+
+fn with_usage(message: impl Display) -> Error {
+    Error::new(format!("{message}\n\n{}", USAGE.trim_end()))
 }
 
 /// The flags of a command line that have not been used yet, with their values.

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::arguments::Command;
+use super::arguments::parse_node;
 use super::http::HttpServer;
 use crate::deploy::cluster::{file, AnyCluster};
 use crate::deploy::definition::Definition;
@@ -78,19 +78,13 @@ impl NodeOptions {
     /// give, such as `--accept-loss`, then work for your program too.
     ///
     /// # Errors
-    /// Fails if a flag is wrong, or if the flags select another command.
+    /// Fails if a flag is wrong, or if the flags select another command, such as `--status`, which only `main` has.
     pub fn parse(arguments: impl IntoIterator<Item = impl Into<OsString>>) -> Result<Self> {
         Self::parse_all(arguments.into_iter().map(Into::into).collect())
     }
 
     fn parse_all(arguments: Vec<OsString>) -> Result<Self> {
-        let Command::Node(options) = Command::parse(arguments.into_iter())? else {
-            let forms = "`--cluster FILE [--node NAME]` or `--join ADDRESS --id ID`";
-            return Err(Error::new(format!(
-                "this program runs one node: pass {forms}"
-            )));
-        };
-        Ok(*options)
+        parse_node(arguments.into_iter())
     }
 
     /// Sets the cluster file. A member that joins takes only its secret, its TLS and its own settings from it.

@@ -20,8 +20,8 @@ impl<M: Wiring> Deployment<M> {
     /// Starts one node as a task of the caller's runtime. Requires the Cargo feature `deploy`.
     ///
     /// The node does all that it does under [`main`](Self::main), except that it installs no signal handler and no log
-    /// subscriber, and does not use the console. If it has a `metrics` address, it serves that port, and installs a
-    /// metrics recorder unless the program has one.
+    /// subscriber, does not notify systemd, and does not use the console. If it has a `metrics` address, it serves that
+    /// port, and installs a metrics recorder unless the program has one.
     ///
     /// # Errors
     /// Fails if the cluster file is wrong, if the contact does not answer, or if the node fails to [start](Self::start).
@@ -118,6 +118,10 @@ impl Definition {
     fn spawn(self: Arc<Self>, options: NodeOptions) -> Boxed<Result<Arc<Supervision>>> {
         Box::pin(async move {
             let mut node = self.start_node(&options, None).await?;
+
+            // Only the program knows when to tell systemd, because it may have ports of its own to open.
+            tracing::info!("ready");
+
             let core = node.tasks.core.clone();
             let (is_stopping, mut stop) = watch::channel(false);
             let (report, outcome) = watch::channel(None);

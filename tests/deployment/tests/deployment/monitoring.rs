@@ -310,6 +310,25 @@ async fn a_reload_names_the_changes_that_need_a_restart() -> Result<()> {
     Ok(client.shut_down().await?)
 }
 
+#[test]
+fn the_options_of_a_spawned_node_refer_other_commands_to_main() {
+    let error = |line: &str| {
+        let parsed = NodeOptions::parse(line.split_whitespace());
+        parsed.unwrap_err().to_string()
+    };
+    for (line, flag) in [
+        ("--status", "`--status`"),
+        ("--cluster c --status", "`--status`"),
+        ("--cluster c --backup b", "`--backup`"),
+        ("--cluster c --restore b", "`--restore`"),
+        ("--verify-backup b", "`--verify-backup`"),
+        ("--print-cluster", "`--print-cluster`"),
+    ] {
+        assert_has(&error(line), &[flag, "`Deployment::main`"]);
+    }
+    assert_has(&error(""), &["pass `--cluster FILE"]);
+}
+
 #[tokio::test]
 async fn a_node_runs_inside_an_axum_application() -> Result<()> {
     let directory = tempfile::tempdir()?;
@@ -319,12 +338,12 @@ async fn a_node_runs_inside_an_axum_application() -> Result<()> {
     std::fs::write(directory.path().join("cluster.toml"), text)?;
 
     for total in [24, 48] {
-        let mut child = Command::new(env!("CARGO_BIN_EXE_pricing"))
-            .args(["--cluster", "cluster.toml", "--node", "till"])
-            .current_dir(&directory)
-            .stderr(std::process::Stdio::null())
-            .kill_on_drop(true)
-            .spawn()?;
+        let mut command = Command::new(env!("CARGO_BIN_EXE_pricing"));
+        command.args(["--cluster", "cluster.toml", "--node", "till"]);
+
+        // The node logs `ready` before the application opens its own port.
+        let mut program = Program::start(command.current_dir(&directory)).await?;
+        let child = &mut program.child;
         while !http(web, "GET /ready", "")
             .await
             .is_ok_and(|it| it.contains("200 OK"))
