@@ -171,6 +171,12 @@ impl Definition {
         options.remedies.apply(&mut cluster);
 
         let position = cluster.position(&name)?;
+        #[cfg(feature = "tls")]
+        {
+            let address = &cluster.nodes[position].address;
+            cluster.settings.mailboxes.check_certificate(address);
+        }
+
         let http = match options.metrics.or(cluster.nodes[position].metrics) {
             Some(address) => Some(HttpServer::start(address).await?),
             None => None,

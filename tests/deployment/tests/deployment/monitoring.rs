@@ -7,8 +7,10 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use mpcal_runtime::deploy::{Backup, NodeOptions};
 use mpcal_test_support::free_address;
+use rcgen::{ExtendedKeyUsagePurpose, SanType};
 use tokio::process::Command;
 
+use crate::network::tls::Authority;
 use crate::program::{http, line_with, Program, PROGRAM};
 use crate::warnings::Warnings;
 use crate::wiring::{locks, LIMIT};
@@ -308,6 +310,30 @@ async fn a_reload_names_the_changes_that_need_a_restart() -> Result<()> {
     std::fs::write(site.directory.path().join("old"), "other".repeat(8))?;
     assert_has(&warnings_of_reload(OLD), &["changes to `[mailboxes]` in"]);
     Ok(client.shut_down().await?)
+}
+
+#[tokio::test]
+async fn a_node_warns_of_a_certificate_that_its_peers_will_refuse() -> Result<()> {
+    let warnings = Warnings::capture();
+    let site = Site::new();
+    let authority = Authority::new();
+    authority.issue(&site.directory, |_| {});
+    let tls = "mailboxes = { tls = { authority = 'ca.pem', certificate = 'node.pem', key = 'node.key' } }";
+    let file = site.file("cluster.toml", tls, site.server);
+    let options = NodeOptions::cluster(&file).node("server");
+    let server = locks::deployment().spawn(options).await?;
+
+    let wrong_host = format!("is not valid for `{}`", site.server.ip());
+    assert_has(&warnings.text(), &[&wrong_host]);
+    assert!(!warnings.text().contains("`clientAuth`"));
+
+    authority.issue(&site.directory, |parameters| {
+        parameters.subject_alt_names = vec![SanType::IpAddress(site.server.ip())];
+        parameters.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
+    });
+    warnings.expect(1, "`clientAuth`").await;
+    assert_eq!(warnings.text().matches(&wrong_host).count(), 1);
+    Ok(server.shut_down().await?)
 }
 
 #[test]

@@ -120,6 +120,14 @@ impl MailboxConfig {
         self.requirements().map(summary) == other.requirements().map(summary)
     }
 
+    /// Warns, now and after each renewal, if peers will refuse the certificate of the node at `address`.
+    #[cfg(all(feature = "deploy", feature = "tls"))]
+    pub(crate) fn check_certificate(&self, address: &crate::host::Address) {
+        if let Some(tls) = self.accepting_tls() {
+            tls.check_as_node(address);
+        }
+    }
+
     /// Returns `true` if the node connects with a certificate.
     #[cfg(feature = "deploy")]
     pub(crate) fn connects_with_tls(&self) -> bool {

@@ -34,7 +34,7 @@ pub use self::marking::TlsMarking;
 pub use self::validity::TlsValidity;
 use self::verifier::Verifier;
 use crate::health::Problem;
-use crate::host::{self, Address, Members, Stream, Warnings};
+use crate::host::{self, log_warning, Address, Members, Stream, Warnings};
 
 /// The shortest interval at which handshakes read the files again, so that a flood of connections costs few reads.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
@@ -94,6 +94,8 @@ struct TlsInner {
     current: Mutex<Arc<Credentials>>,
     /// The time at which a handshake last read the files.
     read_at: Mutex<Option<Instant>>,
+    /// The address of a node that both connects and accepts, or `None` if the node's roles are unknown.
+    own_address: Mutex<Option<Address>>,
     warnings: Warnings,
 }
 
@@ -108,6 +110,8 @@ struct Parts<T> {
 /// A configuration that has passed all checks, with the PEM text that it was made from.
 struct Credentials {
     pem: Parts<Vec<u8>>,
+    chain: Vec<CertificateDer<'static>>,
+    verifiers: TlsVerifiers,
     validity: Option<TlsValidity>,
     connector: TlsConnector,
     acceptor: TlsAcceptor,
@@ -234,6 +238,7 @@ impl Tls {
             paths,
             current,
             read_at: Mutex::default(),
+            own_address: Mutex::default(),
             warnings: Warnings::default(),
         };
         Ok(Self(Arc::new(inner), ClientCheck::Address))
@@ -264,7 +269,53 @@ impl Tls {
             "reloaded the TLS certificate {}",
             paths.certificate.display()
         );
+        self.warn_of_refusals(&current);
         Ok(true)
+    }
+
+    /// Warns, now and after each reload, if peers will refuse the certificate of the node at `address` in either role.
+    #[cfg(feature = "deploy")]
+    pub(super) fn check_as_node(&self, address: &Address) {
+        *self.0.own_address.lock() = Some(address.clone());
+        let current = self.0.current.lock().clone();
+        self.warn_of_refusals(&current);
+    }
+
+    /// Verifies `credentials` as the node's peers will. A fault is no error, because the node may need only one role.
+    fn warn_of_refusals(&self, credentials: &Credentials) {
+        let Some(host) = self.0.own_address.lock().as_ref().map(Address::host) else {
+            return;
+        };
+        let certificate = labels(self.0.paths.as_ref()).certificate;
+        let (clients, servers) = &credentials.verifiers;
+        let (leaf, intermediates) = credentials
+            .chain
+            .split_first()
+            .expect("a chain has a certificate");
+
+        if let Err(error) = clients.verify_client_cert(leaf, intermediates, UnixTime::now()) {
+            log_warning(&format!(
+                "peers will refuse the connections of this node, because its TLS {certificate} is not valid for a client \
+                 ({error}): issue it with the extended key usage `clientAuth`"
+            ));
+        }
+
+        let Some(name) = self.0.name.clone().or_else(|| server_name(&host).ok()) else {
+            return;
+        };
+        if check_name(leaf, &name).is_err() {
+            log_warning(&format!(
+                "peers will not connect to this node, because its TLS {certificate} is not valid for `{host}`, the host in \
+                 its address: issue it with that subject alternative name"
+            ));
+        } else if let Err(error) =
+            servers.verify_server_cert(leaf, intermediates, &name, &[], UnixTime::now())
+        {
+            log_warning(&format!(
+                "peers will not connect to this node, because its TLS {certificate} is not valid for a server ({error}): \
+                 issue it with the extended key usage `serverAuth`"
+            ));
+        }
     }
 
     /// Returns the files and the name from which this configuration was read, for a comparison with another.
@@ -472,7 +523,7 @@ impl Credentials {
         let mut server = ServerConfig::builder_with_provider(provider.clone())
             .with_safe_default_protocol_versions()
             .map_err(|error| invalid("protocol versions", error))?
-            .with_client_cert_verifier(clients)
+            .with_client_cert_verifier(clients.clone())
             .with_single_cert(chain.clone(), key.clone_key())
             .map_err(bad_key)?;
         server.session_storage = Arc::new(NoServerSessionStorage {});
@@ -482,13 +533,15 @@ impl Credentials {
             .with_safe_default_protocol_versions()
             .map_err(|error| invalid("protocol versions", error))?
             .dangerous()
-            .with_custom_certificate_verifier(servers)
-            .with_client_auth_cert(chain, key)
+            .with_custom_certificate_verifier(servers.clone())
+            .with_client_auth_cert(chain.clone(), key)
             .map_err(bad_key)?;
         client.resumption = Resumption::disabled();
 
         Ok(Self {
             pem,
+            chain,
+            verifiers: (clients, servers),
             validity,
             connector: Arc::new(client).into(),
             acceptor: Arc::new(server).into(),
@@ -575,6 +628,9 @@ fn describe(fault: &CertificateError, authority: &str, name: Option<&ServerName<
                 "it is not signed by the {authority}: use one that is, followed by any intermediate certificates. A \
                  certificate that is marked CA:FALSE cannot sign others"
             )
+        }
+        Fault::Other(other) if matches!(other.0.downcast_ref(), Some(webpki::Error::UnsupportedCertVersion)) => {
+            "it is a version 1 certificate: issue it with a subject alternative name, which makes it version 3".to_owned()
         }
         other => other.to_string(),
     }

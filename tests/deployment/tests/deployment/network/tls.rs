@@ -14,6 +14,18 @@ use super::*;
 
 const TWO: &str = "10.0.0.2:7000";
 
+/// A certificate without extensions, as `openssl x509 -req` of OpenSSL 3.0 issues it by default.
+const VERSION_1: &str = "\
+-----BEGIN CERTIFICATE-----
+MIIBFzCBvwIUfjjbBOQ7z5eyZhrkQiOdYKuLkhIwCgYIKoZIzj0EAwIwDzENMAsG
+A1UEAwwEbm9kZTAeFw0yNzAxMDQxODIyMDVaFw0yNzAxMDUxODIyMDVaMA8xDTAL
+BgNVBAMMBG5vZGUwWTATBgcqhkjOPQIBBggqhkjOPQMBBwNCAARYl40ANuXTQSS8
+fgxtVg4c82crdqTcRgm0b1b4LOwPSe7ogoHZUVsB65pvQ4MISZM39fHF/rvWQouA
+rhraytiMMAoGCCqGSM49BAMCA0cAMEQCIHMgzIdisWHRxSlpTbnR1bdKMh8hXn3V
+WXBMz0Y6+EZ0AiBl55F4L8WjZZsNlqhdl5UrPkIDlQ2N9vXCbSSXWMzYWA==
+-----END CERTIFICATE-----
+";
+
 pub(crate) struct Authority(String, Issuer<'static, KeyPair>);
 
 impl Authority {
@@ -118,6 +130,12 @@ fn a_bad_certificate_is_refused_at_start_with_its_file() {
             "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n",
             "node.pem",
             "",
+        ),
+        (
+            "node.pem",
+            VERSION_1,
+            "node.pem",
+            "it is a version 1 certificate",
         ),
         ("node.key", "", "node.key", ""),
     ] {
