@@ -106,7 +106,7 @@ impl<M: Wiring> Deployment<M> {
     ///
     /// # Errors
     /// Fails if a node refuses, if the nodes do not all answer within [`peer_wait`](super::Settings::peer_wait), or if
-    /// a file cannot be copied. The call then removes the files that it has written.
+    /// a file cannot be copied. The call then removes the files and directories that it has created.
     ///
     /// # Cancel safety
     /// Dropping the future does not affect the cluster. It may leave files, which [`Backup::open`] refuses.

@@ -35,8 +35,12 @@ pub(super) fn back_up(layout: Result<Layout>, directory: PathBuf) -> Boxed<Resul
         let subject = format!("cannot back up to {}", directory.display());
 
         let reserved = directory.clone();
-        let lock = run_apart(async move { reserve(&reserved) }).await;
-        let lock = lock.map_err(|error| error.about(&subject))?;
+        let reservation = run_apart(async move {
+            let directories = NewDirectories::missing_for(&reserved);
+            let lock = reserve(&reserved).inspect_err(|_| directories.remove_if_empty())?;
+            Ok((lock, directories))
+        });
+        let (lock, directories) = reservation.await.map_err(|error| error.about(&subject))?;
 
         let mut created = Vec::new();
         let written = write(&layout, &directory, &mut created).await;
@@ -54,6 +58,7 @@ pub(super) fn back_up(layout: Result<Layout>, directory: PathBuf) -> Boxed<Resul
                 let _ = disk.free_after(&path, &|| disk.remove(&path));
             }
             drop(lock);
+            directories.remove_if_empty();
             Ok(())
         });
         let _ = removal.await;
@@ -64,6 +69,26 @@ pub(super) fn back_up(layout: Result<Layout>, directory: PathBuf) -> Boxed<Resul
             manifest,
         })
     })
+}
+
+/// The directories that a backup creates, the innermost first.
+struct NewDirectories(Vec<PathBuf>);
+
+impl NewDirectories {
+    /// Lists `directory` and its ancestors, as far as they do not exist. The list is empty on a custom host, because
+    /// [`Disk`](host::Disk) cannot remove a directory.
+    fn missing_for(directory: &Path) -> Self {
+        let is_missing = |path: &&Path| host::is_os() && matches!(path.try_exists(), Ok(false));
+        let missing = directory.ancestors().take_while(is_missing);
+        Self(missing.map(Path::to_owned).collect())
+    }
+
+    /// Removes the directories, unless they hold the files of this backup or of another program.
+    fn remove_if_empty(&self) {
+        for directory in &self.0 {
+            let _ = std::fs::remove_dir(directory);
+        }
+    }
 }
 
 /// Creates and locks `directory`. Fails if it has files, which may be an earlier backup.
@@ -269,9 +294,15 @@ impl Connection {
     async fn open(subject: String, address: &Address, config: &MailboxConfig) -> Response<Self> {
         let connected = Control::connect(&address.channel(CHANNEL), config).await;
         let mut control = connected.map_err(|error| {
-            Failure::temporary(format!(
-                "{subject} does not answer: {error}; every node must be running, with release 0.1.5 or later"
-            ))
+            // An older node closes the connection, because it lacks the channel. A refused handshake names its own remedy.
+            let advice = if Control::is_closed_by_peer(&error) {
+                "; every node must be running, with release 0.1.5 or later"
+            } else if error.get_ref().is_none() || error.kind() == io::ErrorKind::TimedOut {
+                "; every node must be running"
+            } else {
+                ""
+            };
+            Failure::temporary(format!("{subject} does not answer: {error}{advice}"))
         })?;
 
         Ok(Self {

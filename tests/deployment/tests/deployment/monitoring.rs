@@ -283,6 +283,23 @@ async fn spawned_nodes_reload_back_up_and_shut_down() -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_failed_backup_removes_only_the_directories_that_it_created() -> Result<()> {
+    let site = Site::new();
+    let deployment = locks::deployment();
+    let cluster = deployment.load(site.file("cluster.toml", "peer_wait = '0s'", site.server))?;
+    let existing = site.directory.path().join("backups");
+    std::fs::create_dir(&existing)?;
+
+    for directory in [existing.join("january/monday"), existing.clone()] {
+        let failed = deployment.backup(&cluster, directory).await;
+        let error = failed.unwrap_err().to_string();
+        assert!(error.ends_with("every node must be running"), "{error}");
+        assert_eq!(std::fs::read_dir(&existing)?.count(), 0);
+    }
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_reload_names_the_changes_that_need_a_restart() -> Result<()> {
     let site = Site::new();
     site.write_secrets();
