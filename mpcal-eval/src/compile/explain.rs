@@ -392,9 +392,13 @@ impl<'s> Compiler<'s> {
                 vec![t.term]
             }
             TermKind::Builtin(Builtin::Apply, operands) => operands[1..].iter().collect(),
-            TermKind::Builtin(_, operands)
-            | TermKind::Call(_, operands)
-            | TermKind::Local(_, operands) => operands.iter().collect(),
+            TermKind::Builtin(_, operands) => operands.iter().collect(),
+            // A front end may add arguments, such as the variables that the operator reads. They have the location of
+            // the call, so they would be shown under the operator's name.
+            TermKind::Call(_, arguments) | TermKind::Local(_, arguments) => arguments
+                .iter()
+                .filter(|argument| argument.location != t.term.location)
+                .collect(),
             TermKind::ForAll(binders, _) | TermKind::Exists(binders, _) => {
                 binders.iter().map(|b| &b.set).collect()
             }

@@ -125,6 +125,33 @@ One == \A a, b \in 1..2 : a < b /\ role[b] = Leader /\ term[a] = term[b] => role
 }
 
 #[test]
+fn no_variable_is_shown_under_the_name_of_an_operator_that_reads_it() {
+    let module = Module::new(
+        r"(* --mpcal M {
+  define { Reached(n) == x = n /\ y = 5 }
+  archetype A(ref x, ref y) { a: await ~Reached(1); x := 1; }
+  variables x = 0, y = 5;
+  process (p = 1) == instance A(ref x, ref y);
+} *)
+Inv == Reached(y - 4) => x = 2",
+    );
+    for flags in ["", "--as-tla"] {
+        let expected = [
+            "m.tla:9:1: in Inv",
+            "m.tla:9:8: where Reached(y - 4) is TRUE",
+            "y - 4 = 1",
+            "m.tla:9:26: x = 2 is FALSE",
+            "x = 1",
+        ];
+        assert_eq!(
+            module.explanation("INVARIANT Inv", flags),
+            expected,
+            "{flags}"
+        );
+    }
+}
+
+#[test]
 fn an_algorithm_that_never_terminates_has_no_finding_for_that() {
     let module = Module::new(
         r"(* --mpcal M { variables x = 0; process (p = 1) { a: while (x < 5) { x := 1 - x; } } } *)",
