@@ -159,3 +159,15 @@ fn a_displaced_identifier_is_reported_but_not_a_respelled_one() {
     let respelled = compilation("archetype A() variables N = [aB |-> 1]; { Go: skip; }");
     check_reassignments(&old, &respelled, expect![[""]]);
 }
+
+#[test]
+fn the_listing_tells_apart_two_types_that_are_named_alike() {
+    let model = super::compilation(
+        "process (p = 1) variables entry = [a |-> 1]; { l: print entry; }
+         process (q = 2) variables entry = [b |-> TRUE]; { m: print entry; }",
+    );
+    let listing = model.types().unwrap();
+    for definition in ["$entry = { a: Int }", "$entry2 = { b: Bool }"] {
+        assert!(listing.contains(definition), "{listing}");
+    }
+}

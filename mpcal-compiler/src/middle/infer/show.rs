@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use super::{root_expressions, Types};
+use crate::base::fresh_name::fresh_name;
 use crate::base::source::{Source, Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::ir::normal::Normal;
@@ -137,9 +138,30 @@ pub(crate) fn declared_types(
         .collect()
 }
 
+/// Returns a copy of `types` in which a number tells apart the records and enums that inference has named alike.
+///
+/// The originals keep their names, because the Rust back end derives public names from them and resolves clashes itself.
+fn with_distinct_names(types: &Types) -> Types {
+    let mut types = types.clone();
+    let records = types.records.iter_mut().map(|record| &mut record.name);
+    let enums = types.enums.iter_mut().map(|e| &mut e.name);
+    let kinds = types.kinds.iter_mut().map(|e| &mut e.name);
+    let names: Vec<_> = records.chain(enums).chain(kinds).collect();
+
+    let mut taken: BTreeSet<String> = names.iter().map(|name| (**name).clone()).collect();
+    let mut seen = BTreeSet::new();
+    for name in names {
+        if !seen.insert(name.clone()) {
+            *name = fresh_name(name, |candidate| taken.insert(candidate.to_owned()));
+        }
+    }
+    types
+}
+
 /// Formats the type of each declaration, one per line in source order, followed by the record and enum definitions.
 #[must_use]
 pub(crate) fn show(sources: &Sources, model: &Model, normal: &Normal, types: &Types) -> String {
+    let types = &with_distinct_names(types);
     let mut lines = declarations(model, normal, types, &|t| types.text(t));
     lines.sort_by_key(|(span, ..)| *span);
     let location = |span: Span| {
