@@ -136,3 +136,34 @@ fn a_variable_that_is_passed_twice_is_mapped_by_position() {
         ""
     );
 }
+
+#[test]
+fn an_operator_of_rust_is_replaced_with_that_of_tla() {
+    let model = |condition: &str| {
+        format!(
+            "variables x = 0, f = <<1>>; process (p = 1) {{ l: if ({condition}) {{ x := 1; }}; }}"
+        )
+    };
+    for (condition, rust, tla) in [
+        ("x == 1", "==", "="),
+        ("x != 1", "!=", "#"),
+        ("x != -1", "!=", "#"),
+        ("f[1] != 1", "!=", "#"),
+        ("x = 1 && f[1] = 2", "&&", r"/\"),
+        ("(x = 1) && (f[1] = 2)", "&&", r"/\"),
+        (r"x \in DOMAIN f && x > 0", "&&", r"/\"),
+        ("x = 1 || x = 2", "||", r"\/"),
+    ] {
+        check(
+            &model(condition),
+            &format!("write `{tla}`"),
+            &model(&condition.replace(rust, tla)),
+        );
+    }
+}
+
+#[test]
+fn a_mistyped_assignment_is_not_taken_for_a_comparison() {
+    let found = report("variables x = 0; process (p = 1) { l: x == 1; }");
+    assert!(!found.contains("to compare"), "{found}");
+}

@@ -131,6 +131,21 @@ const TEMPORAL: Runtime = NoRust("a temporal operator describes whole behaviours
 const ACTION: Runtime =
     NoRust("an action operator describes a step between two states, not a single state");
 const USER: Runtime = NoRust("the module does not define this operator symbol");
+const USER_AND: Runtime =
+    NoRust("the module does not define this operator symbol: write `/\\` for \"and\"");
+const USER_OR: Runtime =
+    NoRust("the module does not define this operator symbol: write `\\/` for \"or\"");
+
+/// Returns the advice for a user who may have meant `symbol` as the operator of Rust.
+pub(crate) fn advice_for_rust_operator(symbol: &str) -> Option<&'static str> {
+    match symbol {
+        "==" => Some("write `=` to compare; `==` defines an operator"),
+        "!=" => Some("write `#` for \"not equal\""),
+        "&&" => Some("write `/\\` for \"and\""),
+        "||" => Some("write `\\/` for \"or\""),
+        _ => None,
+    }
+}
 
 impl Op {
     /// Returns the table row of this operator. Not meaningful for [`Op::User`] and [`Op::CheckerOnly`], which many
@@ -841,14 +856,14 @@ pub(crate) static OPERATORS: &[Operator] = &[
     op(Op::User, "??", &["⁇"], "", Infix(9, 13, true), "", USER),
     op(Op::User, "%%", &[], "", Infix(10, 11, true), "", USER),
     op(Op::User, "&", &[], "", Infix(13, 13, true), "", USER),
-    op(Op::User, "&&", &[], "", Infix(13, 13, true), "", USER),
+    op(Op::User, "&&", &[], "", Infix(13, 13, true), "", USER_AND),
     op(Op::User, "**", &[], "", Infix(13, 13, true), "", USER),
     op(Op::User, "//", &[], "", Infix(13, 13, false), "", USER),
     op(Op::User, "^^", &[], "", Infix(14, 14, false), "", USER),
     op(Op::User, "++", &[], "", Infix(10, 10, true), "", USER),
     op(Op::User, "--", &[], "", Infix(11, 11, true), "", USER),
     op(Op::User, "|", &[], "", Infix(10, 11, true), "", USER),
-    op(Op::User, "||", &["‖"], "", Infix(10, 11, true), "", USER),
+    op(Op::User, "||", &["‖"], "", Infix(10, 11, true), "", USER_OR),
     op(Op::User, ":=", &["≔"], "", Infix(5, 5, false), "", USER),
     op(Op::User, "::=", &["⩴"], "", Infix(5, 5, false), "", USER),
     op(Op::User, "=|", &["⫤"], "", Infix(5, 5, false), "", USER),

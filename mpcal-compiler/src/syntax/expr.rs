@@ -61,20 +61,44 @@ fn infix_operator(i: Tokens<'_>) -> Option<PrecedenceRange> {
 
 /// Returns `true` if the operator `next` binds tighter than `left`, and so belongs to the right operand of `left`.
 ///
-/// Reports an error if the two precedence ranges overlap, unless both are the same associative operator.
-fn binds_tighter(i: Tokens<'_>, left: PrecedenceRange, next: PrecedenceRange) -> bool {
+/// Reports an error if the two precedence ranges overlap, unless both are the same associative operator. That
+/// operand begins at `start`, and `next` is at `i`.
+fn binds_tighter(
+    start: Tokens<'_>,
+    i: Tokens<'_>,
+    left: PrecedenceRange,
+    next: PrecedenceRange,
+) -> bool {
     if next.1 > left.2 {
         return true;
     }
     let associative =
         matches!(next.0.fixity, Fixity::Infix(_, _, true)) && std::ptr::eq(left.0, next.0);
     if next.2 >= left.1 && !associative {
-        conflict(i, left.0, next.0);
+        conflict(start, i, left.0, next.0);
     }
     false
 }
 
-fn conflict(i: Tokens<'_>, left: &operators::Operator, right: &operators::Operator) {
+fn conflict(
+    start: Tokens<'_>,
+    i: Tokens<'_>,
+    left: &operators::Operator,
+    right: &operators::Operator,
+) {
+    // `&&` and `||` bind tighter than comparisons, so in `a = 1 && b = 2` the two `=` conflict.
+    let between = &start.all()[..start.all().len() - i.all().len()];
+    let advice = between
+        .iter()
+        .map(|token| i.text(*token))
+        .chain([left.name, right.name])
+        .find(|symbol| matches!(*symbol, "&&" | "||"))
+        .and_then(operators::advice_for_rust_operator);
+    let help = match advice {
+        Some(advice) => format!("{advice}, or add parentheses if you have defined the operator"),
+        None => "add parentheses".to_owned(),
+    };
+
     i.cx.report(
         Diagnostic::error(
             "operator-precedence",
@@ -85,7 +109,7 @@ fn conflict(i: Tokens<'_>, left: &operators::Operator, right: &operators::Operat
             ),
         )
         .because("it is not defined which of the two binds tighter")
-        .help("add parentheses"),
+        .help(help),
     );
 }
 
@@ -98,7 +122,7 @@ fn infix(start: Tokens<'_>, left: Option<PrecedenceRange>) -> Res<'_, Expr> {
     let (mut i, mut e) = first?;
     let mut last = None;
     while let Some(next) = infix_operator(i) {
-        if left.is_some_and(|left| !binds_tighter(i, left, next)) {
+        if left.is_some_and(|left| !binds_tighter(start, i, left, next)) {
             break;
         }
         let (read, inside) = measure_height(i.skip(1), |i| nested(i, |i| infix(i, Some(next))));
@@ -212,7 +236,7 @@ fn operand(start: Tokens<'_>, left: Option<PrecedenceRange>) -> Res<'_, Expr> {
             ExprKind::Field(Box::new(e), field)
         } else if let Some(op) = postfix_operator(i) {
             if let Some(left) = left.filter(|l| l.2 >= 15) {
-                binds_tighter(i, left, (op, 15, 15));
+                binds_tighter(start, i, left, (op, 15, 15));
             }
             i = i.skip(1);
             ExprKind::Postfix(op.name, Box::new(e))

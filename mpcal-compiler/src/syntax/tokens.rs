@@ -14,6 +14,7 @@ use nom::{IResult, Input, Needed};
 use super::lex::{Token, TokenKind};
 use super::{MAX_CHAIN, MAX_DEPTH};
 use crate::base::diagnostic::{nearest, Diagnostic, Diagnostics};
+use crate::base::operators::advice_for_rust_operator;
 use crate::base::source::{Source, Span};
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::Name;
@@ -253,8 +254,36 @@ impl<'a> Tokens<'a> {
             (_, Some(word)) => report.suggest(self.text(word), known.iter().copied()),
             (_, None) => report,
         };
-        self.cx.report(report);
+
+        // Where an assignment is expected, `==` is not meant as a comparison.
+        let is_assignment = expected.contains(&":=") || expected.contains(&"=");
+        let advice = self.advice_at(span).filter(|_| !is_assignment);
+        self.cx.report(match advice {
+            Some(advice) => Diagnostic {
+                fix: None,
+                ..report.help(advice)
+            },
+            None => report,
+        });
         at
+    }
+
+    /// Returns advice if an operator of Rust may have caused the syntax error at `span`.
+    fn advice_at(&self, span: Span) -> Option<&'static str> {
+        let source = self.cx.source;
+        let split_at = |span| source.text.split_at(source.range(span).start);
+
+        // `x != y` starts like `x!=`, the operator `=` of an instance `x`. The parser then fails at `y`, or in a new
+        // definition that starts with `y`.
+        let follows_not_equal = |span| split_at(span).0.trim_end().ends_with("!=");
+        let is_not_equal = split_at(span).1.starts_with("!=")
+            || follows_not_equal(span)
+            || follows_not_equal(self.here());
+        advice_for_rust_operator(if is_not_equal {
+            "!="
+        } else {
+            source.slice(span)
+        })
     }
 }
 

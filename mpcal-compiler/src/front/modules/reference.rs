@@ -146,6 +146,9 @@ impl Resolver<'_> {
             span,
             format!("`{name}` is not defined here"),
         );
+        if let Some(advice) = operators::advice_for_rust_operator(&name) {
+            return error.help(advice);
+        }
         if name == self.defining {
             return error.help(format!(
                 "to define it recursively, declare it first with `RECURSIVE {name}`"

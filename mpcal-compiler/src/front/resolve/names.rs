@@ -165,7 +165,19 @@ impl<'a> ModelBuilder<'a, '_> {
     fn unknown(&mut self, name: &str, span: Span) -> ExprKind {
         let mut diagnostic =
             Diagnostic::error("unknown-name", span, format!("there is no `{name}`"));
-        if self.globals.contains_key(name) {
+        let file = self.source.file(span);
+        let following = file.text[file.range(span).end..].trim_start();
+
+        // `x != -1` parses as a subtraction from the operator `=` of an instance `x`.
+        if let Some(advice) = following
+            .get(..2)
+            .filter(|symbol| *symbol == "!=")
+            .and_then(operators::advice_for_rust_operator)
+        {
+            diagnostic = diagnostic
+                .because("`!` makes this the name of a module instance")
+                .help(advice);
+        } else if self.globals.contains_key(name) {
             diagnostic = self.explain_hidden_global(diagnostic, name);
         } else if let Some(op) = operators::call(name) {
             diagnostic = self.should_extend(diagnostic, op.module);
