@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use mpcal_compiler::convert;
+use mpcal_compiler::{convert, Source};
 
-use super::distribute::Request;
+use super::distribute::{ask_for_algorithm, Request};
 use super::files::{for_each, rewrite_module, UpdateMode};
 use super::{report, Exit, MessageFormat};
 use crate::Config;
@@ -74,8 +74,9 @@ impl Convert {
         } else {
             UpdateMode::Replace
         };
+        let rewrite = |source: &Source| convert(source).map_err(ask_for_algorithm);
         for_each(&self.files, |file| {
-            rewrite_module(file, config, convert, "converted", mode, format)
+            rewrite_module(file, config, rewrite, "converted", mode, format)
         })
     }
 }

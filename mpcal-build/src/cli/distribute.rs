@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use mpcal_compiler::diagnostic::Severity;
+use mpcal_compiler::diagnostic::{Diagnostic, Severity};
 use mpcal_compiler::eval::Survey;
 use mpcal_compiler::{
     distribute, has_plain_algorithm, Compilation, Distribution, GeneratedModule, Original, Source,
@@ -41,7 +41,8 @@ impl Request<'_> {
             .compilation(path)
             .map_err(unreadable)?;
         if !has_plain_algorithm(found.sources().model()) && found.has_errors() {
-            report::show(found.sources(), &found.diagnostics(), format);
+            let problems = ask_for_algorithm(found.diagnostics());
+            report::show(found.sources(), &problems, format);
             return Err(Exit::Failure);
         }
         let algorithm_path = PathBuf::from(&found.sources().model().path);
@@ -227,6 +228,19 @@ impl Request<'_> {
         }
         note(&format!("wrote {model_path}; it is not yet known to refine the original: run `mpcal-build verify {refinement_path}`"));
     }
+}
+
+/// Rewords the error for a file with neither a block nor an algorithm, because a conversion needs the latter.
+pub(super) fn ask_for_algorithm(mut problems: Vec<Diagnostic>) -> Vec<Diagnostic> {
+    for problem in &mut problems {
+        // The other errors with this code point at a malformed header.
+        let span = problem.primary.span;
+        if problem.code == "no-block" && span.start == span.end {
+            *problem = Diagnostic::error("no-block", span, "no PlusCal algorithm in this file")
+                .help("pass the `.tla` file that has `--algorithm` in a comment");
+        }
+    }
+    problems
 }
 
 /// Returns the variables of which one process writes a part that another uses, as text.

@@ -237,3 +237,30 @@ fn an_algorithm_that_archetypes_cannot_express_is_refused() {
         assert_eq!(fs::read_dir(project.path("")).unwrap().count(), 1);
     }
 }
+
+#[test]
+fn counting_the_copies_of_a_message_needs_no_order_of_the_senders() {
+    let original = include_str!("Copies.tla")
+        .replace(r"client \in 1..2", r"client \in Clients")
+        .replace(r"\in {0}", r"\in {Server}")
+        .replace("pings[0]", "pings[Server]")
+        .replace(r#"\cup {"ping"}"#, r"\cup {self}")
+        .replace(
+            "EXTENDS Naturals",
+            "EXTENDS Naturals\nClients == {\"b\", \"a\"}\nServer == \"s\"",
+        );
+    let project = project("Copies", &original);
+    project.expect("convert --distribute Copies.tla", 0, "wrote");
+
+    let report = project.expect("verify CopiesRefinement.tla", 0, "distinct");
+    assert!(!report.contains("choose-order"), "{report}");
+}
+
+#[test]
+fn a_file_without_an_algorithm_is_not_told_to_get_a_block() {
+    let project = project("Relay", RELAY);
+    for command in ["convert Relay.cfg", "convert --distribute Relay.cfg"] {
+        let report = project.expect(command, 1, "no PlusCal algorithm in this file");
+        assert!(!report.contains("--mpcal"), "{report}");
+    }
+}

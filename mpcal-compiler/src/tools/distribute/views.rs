@@ -12,7 +12,7 @@ use crate::base::fresh_name::capitalized;
 
 /// The operators that the views and the refinement check use. `$name` is a parameter or a bound name, and `#Name` another
 /// of these operators. Each is replaced with a name that the model does not use.
-const OPERATORS: [(&str, &str); 10] = [
+const OPERATORS: [(&str, &str); 11] = [
     (
         "Queued",
         r"\* The messages on their way to one inbox of a link, one sender after another.
@@ -28,11 +28,16 @@ RECURSIVE #Queued(_)
 #InFlight($inbox) ==
   UNION {{$inbox[$sender][$position] : $position \in DOMAIN $inbox[$sender]} : $sender \in DOMAIN $inbox}",
     ),
+    // A named instance cannot clash with the author's own `Cardinality`.
+    ("Finite", "#Finite == INSTANCE FiniteSets"),
     (
         "Bagged",
         r"\* The bag of the messages on their way to one inbox of a link.
 #Bagged($inbox) ==
-  [$message \in #InFlight($inbox) |-> Len(SelectSeq(#Queued($inbox), LAMBDA $other : $other = $message))]",
+  [$message \in #InFlight($inbox) |->
+     #Finite!Cardinality(
+       UNION {{$sender} \X {$position \in DOMAIN $inbox[$sender] : $inbox[$sender][$position] = $message} :
+                $sender \in DOMAIN $inbox})]",
     ),
     (
         "Longest",
