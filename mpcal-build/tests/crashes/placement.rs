@@ -109,6 +109,11 @@ fn a_file_that_a_node_refuses_is_refused() {
         ),
         (
             &["1, 2, 3"],
+            "constants.Nat = [1]",
+            "declare it with `CONSTANT` instead",
+        ),
+        (
+            &["1, 2, 3"],
             "resources.tick.capacity = 1",
             "`tick` is not a resource",
         ),

@@ -226,7 +226,8 @@ impl Document {
             return Ok(());
         };
         let message = format!(
-            "`{}` is not a constant that production uses; those are {}",
+            "`{}` is not a constant that production uses; those are {}. \
+             If the model defines it with `==`, declare it with `CONSTANT` instead, and build again",
             name.get_ref(),
             list(known)
         );
