@@ -101,6 +101,7 @@ impl Check {
 }
 
 /// Reports the unknown names and wrong calls in the configuration's properties, for which `verify` rejects the model.
+/// Also warns about an operator whose module is missing from `EXTENDS`, for which only TLC rejects it.
 fn check_properties(
     file: &Path,
     compilation: &Compilation,
@@ -117,6 +118,12 @@ fn check_properties(
     // A property may use names that only the TLA+ translation defines.
     let spec = config.spec_compilation(compilation.sources().model().clone(), configuration, false);
     let mut errors = compilation.diagnostics();
+    if errors.iter().any(|d| d.code == "unknown-operator") {
+        let mut warnings = spec.diagnostics();
+        warnings.retain(|d| d.severity == Severity::Warning && d.code == "tlc-difference");
+        report::show(spec.sources(), &warnings, format);
+    }
+
     errors.retain(|d| d.severity == Severity::Error && matches!(d.code, "unknown-name" | "arity"));
     route::take_limits(compilation, &spec, config, &mut errors);
     if errors.is_empty() {

@@ -165,6 +165,19 @@ fn no_engine_needs_extends_for_a_standard_module() {
 }
 
 #[test]
+fn check_warns_about_a_property_that_lacks_its_extends() {
+    let model = "---- MODULE M ----
+EXTENDS Naturals
+(* --mpcal M { variables x = 0; process (p = 1) { a: x := 1; } } *)
+Inv == Cardinality({x}) = 1
+====";
+    let project = Project::new(&[("M.tla", model), ("M.cfg", "INVARIANT Inv")]);
+    for command in ["check M.tla", "check --deny strict M.tla"] {
+        project.expect(command, 0, "add `FiniteSets` to `EXTENDS`");
+    }
+}
+
+#[test]
 fn a_copy_of_a_community_operator_is_reported_only_if_it_differs() {
     let project = project("EXTENDS SequencesExt", "Contains(<<1, 2>>, 1)", "");
     for (first, code, differs) in [(1, 1, false), (2, 0, true)] {
