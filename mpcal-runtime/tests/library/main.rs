@@ -21,6 +21,7 @@ mod opacity;
 mod panics;
 mod replicated;
 mod resources;
+mod returning_volumes;
 mod rings;
 mod schema_edits;
 mod serializability;

@@ -203,13 +203,14 @@ impl Gatekeeper {
         Err(refusal)
     }
 
-    /// Acts on the two statements of an exchange with the run `run` of `peer`.
+    /// Acts on the two statements of an exchange with the run `run` of `peer`, whose sighting of this node is `memory`.
     ///
     /// Admits the run, or returns it if the peer has yet to confirm it.
     pub(super) fn conclude(
         &self,
         peer: &NodeSpec,
         run: u64,
+        memory: Option<&Sighting>,
         own: &Statement,
         theirs: &Statement,
         is_addressed: bool,
@@ -228,6 +229,12 @@ impl Gatekeeper {
         };
 
         if own_verdict != Verdict::Intact {
+            self.table()?.update(|records| {
+                if let (Some(lineage), Some(memory)) = (&mut records.own, memory) {
+                    lineage.inherit_logs(memory);
+                }
+            });
+
             let evidence = evidence(&peer.name, own.finding);
             self.record_loss(own_verdict, own.finding == Finding::OldCopy, evidence)?;
         }
@@ -303,6 +310,7 @@ impl Gatekeeper {
                 accepted.extend(&sighting.accepted);
                 sighting.accepted = accepted.into_iter().collect();
                 sighting.is_addressed |= known.is_addressed;
+                sighting.inherit_logs(known);
             }
 
             // Two exchanges with one run can end in either order.
@@ -501,7 +509,9 @@ impl Gatekeeper {
 /// Returns the clause that says how the node `witness` has revealed a loss.
 fn evidence(witness: &str, finding: Finding) -> String {
     match finding {
-        Finding::OldCopy => format!("`{witness}` has seen later records of its log"),
+        Finding::OldCopy => {
+            format!("`{witness}` has seen later records of its log, or a newer log")
+        }
         Finding::Intact | Finding::OtherLog => format!("`{witness}` knows it with another log"),
     }
 }

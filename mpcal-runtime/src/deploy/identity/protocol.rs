@@ -179,7 +179,14 @@ impl Gatekeeper {
         control.send(&(memory, &own)).await?;
         let statement = control.receive().await?;
         Ok(Confirmation {
-            candidate: self.conclude(peer, theirs.run, &own, &statement, true)?,
+            candidate: self.conclude(
+                peer,
+                theirs.run,
+                sighting.as_ref(),
+                &own,
+                &statement,
+                true,
+            )?,
             is_owed: own.is_starting,
             control,
         })
@@ -233,7 +240,9 @@ impl Gatekeeper {
 
         // The caller needs the statement first, because the conclusion may stop this node.
         let sent = control.send(&own).await;
-        let Ok(candidate) = self.conclude(&peer, theirs.run, &own, &statement, is_addressed) else {
+        let memory = sighting.as_ref();
+        let concluded = self.conclude(&peer, theirs.run, memory, &own, &statement, is_addressed);
+        let Ok(candidate) = concluded else {
             return sent;
         };
         sent?;

@@ -276,13 +276,19 @@ fn a_set_in_memory_becomes_stored_in_a_rolling_upgrade() {
 fn a_copy_from_before_a_rollback_is_reported_and_can_be_abandoned() {
     let warnings = warnings_of(async {
         // The stored version has the higher number, so no peer sends its own unasked.
-        let cluster = deployment().loopback(7000)?;
+        let mut cluster = deployment().loopback(7000)?;
         for price in 1..=3 {
             sell(&deployment(), &cluster, price).await?;
         }
 
         let mut running = start_old_at_twenty("spare").await?;
         running.kill(1)?;
+
+        // The node has run on another volume since, so its first one is an old copy.
+        let refused = upgrade(&deployment(), &cluster, 1).await;
+        let error = refused.err().context("the node starts")?.to_string();
+        let (_, advice) = error.split_once("--accept-loss ").context("no advice")?;
+        cluster.settings.accept_loss.push(advice[..16].to_owned());
         drop(upgrade(&deployment(), &cluster, 1).await?);
 
         let abandoning = discarding(&cluster, "replicated(till)");
