@@ -274,3 +274,35 @@ async fn a_former_log_is_an_old_copy_even_if_a_wipe_is_tolerated() {
     site.exchange("the return").await;
     assert_eq!(site.mount(0, 'a').await, None);
 }
+
+#[tokio::test]
+async fn a_wiped_node_says_that_it_would_continue_with_an_empty_state() {
+    let mut site = Site::new(Some(LostData::Stop)).await;
+    let error = site.mount(0, 'b').await.unwrap();
+    assert!(error.contains("continue with an empty state"), "{error}");
+}
+
+#[tokio::test]
+async fn a_refusal_names_the_only_node_that_was_restored() {
+    let mut site = Site::new(Some(LostData::Stop)).await;
+    let directory = site.directory.path().join("backup");
+    let backup = site.deployment.backup(&site.cluster, directory).await;
+    let backup = backup.unwrap();
+
+    site.stop(0).await;
+    site.cluster.nodes[0].data = Some(site.volume(0, 'b'));
+    let name = site.cluster.nodes[0].name.clone();
+    let restored = site
+        .deployment
+        .restore(&backup, &site.cluster, [name.as_str()]);
+    restored.await.unwrap();
+    let expected = format!("only `{name}` was restored");
+
+    // The node that starts second exits, whichever has the restored log.
+    let error = site.start(0).await.unwrap_err();
+    assert!(error.contains(&expected), "{error}");
+    site.stop(1).await;
+    site.start(0).await.unwrap();
+    let error = site.start(1).await.unwrap_err();
+    assert!(error.contains(&expected), "{error}");
+}

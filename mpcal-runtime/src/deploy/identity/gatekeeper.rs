@@ -172,9 +172,26 @@ impl Gatekeeper {
     /// Describes a process that claims to be `peer`, although another one answers at that address.
     pub(super) fn describe_copy(&self, peer: &NodeSpec, theirs: &Credentials) -> String {
         format!(
-            "`{}` runs at {}, so `{}` refuses a second one with the address {}: stop that copy, or remove {} from its \
-             cluster file",
-            peer.name, peer.address, self.own.name, theirs.address, self.own.address
+            "`{}` runs at {}, so `{}` refuses a second one with the address {}: stop that copy; if it belongs to \
+             another cluster, correct the address of `{2}` in its cluster file",
+            peer.name, peer.address, self.own.name, theirs.address
+        )
+    }
+
+    /// Describes a `peer` whose statement `theirs` shows that it belongs to another cluster.
+    fn describe_foreign(&self, peer: &NodeSpec, own: &Statement, theirs: &Statement) -> String {
+        let only = |name: &str| format!("and only `{name}` was restored from a backup");
+        let cause = match (own.is_restored, theirs.is_restored) {
+            (true, false) => only(&self.own.name),
+            (false, true) => only(&peer.name),
+            (true, true) => "or were not restored from the same backup".to_owned(),
+            (false, false) => "and neither was restored from a backup".to_owned(),
+        };
+
+        format!(
+            "`{}` at {} and `{}` have the data of different clusters, {cause}: check their addresses and data \
+             directories, or restore all nodes from one backup",
+            peer.name, peer.address, self.own.name
         )
     }
 
@@ -219,11 +236,7 @@ impl Gatekeeper {
         let is_credible = |[own, _]: &[Verdict; 2]| is_addressed || *own == Verdict::Intact;
         let Some([own_verdict, their_verdict]) = Verdict::of(own, theirs).filter(is_credible)
         else {
-            let refusal = Refusal::Foreign(format!(
-                "`{}` at {} and `{}` have the data of different clusters, or only one was restored from a backup: check \
-                 their addresses and data directories",
-                peer.name, peer.address, self.own.name
-            ));
+            let refusal = Refusal::Foreign(self.describe_foreign(peer, own, theirs));
             self.warn_once(&peer.name, run, &refusal);
             return Err(refusal);
         };

@@ -58,9 +58,16 @@ pub(super) fn describe_loss(name: &str, directory: &Path, loss: &Loss) -> String
         "has lost its durable state"
     };
 
+    // A node that only warns has run on its new log, so its state is no longer empty.
+    let remainder = if loss.is_fatal && !loss.is_rollback {
+        "with an empty state"
+    } else {
+        "without the lost state"
+    };
+
     format!(
         "the node `{name}` {problem} in {}, because {evidence}: give it its latest data directory, or restore all nodes \
-         from one backup; to continue without the lost state, start it with `--accept-loss {id:016x}`",
+         from one backup; to continue {remainder}, start it with `--accept-loss {id:016x}`",
         directory.display()
     )
 }
