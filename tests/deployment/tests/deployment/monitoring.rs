@@ -7,10 +7,19 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use mpcal_runtime::deploy::{Backup, NodeOptions};
 use mpcal_test_support::free_address;
+use rcgen::{ExtendedKeyUsagePurpose, SanType};
 use tokio::process::Command;
 
+use crate::network::tls::Authority;
 use crate::program::{http, line_with, Program, PROGRAM};
+use crate::warnings::Warnings;
 use crate::wiring::{locks, LIMIT};
+
+// The stages of a change from the secret `old` to the secret `new`.
+const OLD: &str = "mailboxes = { secret_file = 'old' }";
+const ACCEPTING: &str =
+    "mailboxes = { secret_file = 'old', also_accept = { secret_file = 'new' } }";
+const SWITCHED: &str = "mailboxes = { secret_file = 'new', also_accept = { secret_file = 'old' } }";
 
 /// The files and addresses of a lock server and one client.
 struct Site {
@@ -46,6 +55,13 @@ impl Site {
         let path = self.directory.path().join(name);
         std::fs::write(&path, text).unwrap();
         path
+    }
+
+    /// Writes the secret files `old` and `new`.
+    fn write_secrets(&self) {
+        for name in ["old", "new"] {
+            std::fs::write(self.directory.path().join(name), name.repeat(8)).unwrap();
+        }
     }
 
     /// Starts both nodes from the file `cluster.toml`, and takes the lock.
@@ -173,6 +189,28 @@ async fn a_wrong_port_is_logged_diagnosed_and_resolved() -> Result<()> {
 }
 
 #[tokio::test]
+async fn an_idle_cluster_reports_a_refusal_as_long_as_it_lasts() -> Result<()> {
+    let site = Site::new();
+    site.write_secrets();
+    let file = site.file("cluster.toml", OLD, site.server);
+    let mut client = Program::node(&file, "client").await?;
+    let switched = site.file("own.toml", SWITCHED, site.server);
+    let _server = Program::node(&switched, "server").await?;
+
+    // Both nodes admit the command, and neither has a message for the other.
+    let refusal = "`client` refuses `server`: the nodes have different secrets";
+    assert_eq!(site.status(refusal).await.0, Some(1));
+
+    client.child.kill().await?;
+    site.file("cluster.toml", ACCEPTING, site.server);
+    let _client = Program::node(&file, "client").await?;
+    let (_, text) = site.status("`client` at 10.0.0.2:7000: running").await;
+    assert!(!text.contains("refuses"), "{text}");
+    assert_eq!(site.status("No fault found").await.0, Some(0));
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_frozen_node_is_told_from_one_that_is_down() -> Result<()> {
     let site = Site::new();
     let [mut server, mut client] = site.start("").await?;
@@ -245,6 +283,96 @@ async fn spawned_nodes_reload_back_up_and_shut_down() -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_failed_backup_removes_only_the_directories_that_it_created() -> Result<()> {
+    let site = Site::new();
+    let deployment = locks::deployment();
+    let cluster = deployment.load(site.file("cluster.toml", "peer_wait = '0s'", site.server))?;
+    let existing = site.directory.path().join("backups");
+    std::fs::create_dir(&existing)?;
+
+    for directory in [existing.join("january/monday"), existing.clone()] {
+        let failed = deployment.backup(&cluster, directory).await;
+        let error = failed.unwrap_err().to_string();
+        assert!(error.ends_with("every node must be running"), "{error}");
+        assert_eq!(std::fs::read_dir(&existing)?.count(), 0);
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_reload_names_the_changes_that_need_a_restart() -> Result<()> {
+    let site = Site::new();
+    site.write_secrets();
+    let file = site.file("cluster.toml", OLD, site.server);
+    let options = NodeOptions::cluster(&file).node("client");
+    let data = site.directory.path().join("elsewhere");
+    let client = locks::deployment().spawn(options.data(data)).await?;
+    let warnings_of_reload = |settings: &str| {
+        site.file("cluster.toml", settings, free_address());
+        let warnings = Warnings::capture();
+        client.reload().unwrap();
+        warnings.text()
+    };
+
+    assert_eq!(warnings_of_reload(OLD), "");
+    assert_has(
+        &warnings_of_reload(ACCEPTING),
+        &["changes to `[mailboxes]` in", "restart it"],
+    );
+    assert_has(
+        &warnings_of_reload(&format!("{OLD}\ndrain = '1s'")),
+        &["changes to `drain` in"],
+    );
+
+    std::fs::write(site.directory.path().join("old"), "other".repeat(8))?;
+    assert_has(&warnings_of_reload(OLD), &["changes to `[mailboxes]` in"]);
+    Ok(client.shut_down().await?)
+}
+
+#[tokio::test]
+async fn a_node_warns_of_a_certificate_that_its_peers_will_refuse() -> Result<()> {
+    let warnings = Warnings::capture();
+    let site = Site::new();
+    let authority = Authority::new();
+    authority.issue(&site.directory, |_| {});
+    let tls = "mailboxes = { tls = { authority = 'ca.pem', certificate = 'node.pem', key = 'node.key' } }";
+    let file = site.file("cluster.toml", tls, site.server);
+    let options = NodeOptions::cluster(&file).node("server");
+    let server = locks::deployment().spawn(options).await?;
+
+    let wrong_host = format!("is not valid for `{}`", site.server.ip());
+    assert_has(&warnings.text(), &[&wrong_host]);
+    assert!(!warnings.text().contains("`clientAuth`"));
+
+    authority.issue(&site.directory, |parameters| {
+        parameters.subject_alt_names = vec![SanType::IpAddress(site.server.ip())];
+        parameters.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
+    });
+    warnings.expect(1, "`clientAuth`").await;
+    assert_eq!(warnings.text().matches(&wrong_host).count(), 1);
+    Ok(server.shut_down().await?)
+}
+
+#[test]
+fn the_options_of_a_spawned_node_refer_other_commands_to_main() {
+    let error = |line: &str| {
+        let parsed = NodeOptions::parse(line.split_whitespace());
+        parsed.unwrap_err().to_string()
+    };
+    for (line, flag) in [
+        ("--status", "`--status`"),
+        ("--cluster c --status", "`--status`"),
+        ("--cluster c --backup b", "`--backup`"),
+        ("--cluster c --restore b", "`--restore`"),
+        ("--verify-backup b", "`--verify-backup`"),
+        ("--print-cluster", "`--print-cluster`"),
+    ] {
+        assert_has(&error(line), &[flag, "`Deployment::main`"]);
+    }
+    assert_has(&error(""), &["pass `--cluster FILE"]);
+}
+
+#[tokio::test]
 async fn a_node_runs_inside_an_axum_application() -> Result<()> {
     let directory = tempfile::tempdir()?;
     let [address, web] = [free_address(), free_address()];
@@ -253,12 +381,12 @@ async fn a_node_runs_inside_an_axum_application() -> Result<()> {
     std::fs::write(directory.path().join("cluster.toml"), text)?;
 
     for total in [24, 48] {
-        let mut child = Command::new(env!("CARGO_BIN_EXE_pricing"))
-            .args(["--cluster", "cluster.toml", "--node", "till"])
-            .current_dir(&directory)
-            .stderr(std::process::Stdio::null())
-            .kill_on_drop(true)
-            .spawn()?;
+        let mut command = Command::new(env!("CARGO_BIN_EXE_pricing"));
+        command.args(["--cluster", "cluster.toml", "--node", "till"]);
+
+        // The node logs `ready` before the application opens its own port.
+        let mut program = Program::start(command.current_dir(&directory)).await?;
+        let child = &mut program.child;
         while !http(web, "GET /ready", "")
             .await
             .is_ok_and(|it| it.contains("200 OK"))

@@ -105,6 +105,35 @@ impl MailboxConfig {
         self.own_credentials().authenticates()
     }
 
+    /// Returns `true` if `other` uses and accepts the same secrets, and reads its certificates from the same files.
+    #[cfg(feature = "deploy")]
+    pub(crate) fn has_same_credentials(&self, other: &Self) -> bool {
+        #[cfg(feature = "tls")]
+        if self.accepting_tls().map(Tls::source) != other.accepting_tls().map(Tls::source) {
+            return false;
+        }
+
+        let summary = |way: Requirement<'_>| {
+            let secret = way.secret.map(|secret| (secret.epoch(), secret.sign(&[])));
+            (secret, way.uses_tls)
+        };
+        self.requirements().map(summary) == other.requirements().map(summary)
+    }
+
+    /// Warns, now and after each renewal, if peers will refuse the certificate of the node at `address`.
+    #[cfg(all(feature = "deploy", feature = "tls"))]
+    pub(crate) fn check_certificate(&self, address: &crate::host::Address) {
+        if let Some(tls) = self.accepting_tls() {
+            tls.check_as_node(address);
+        }
+    }
+
+    /// Returns `true` if the node connects with a certificate.
+    #[cfg(feature = "deploy")]
+    pub(crate) fn connects_with_tls(&self) -> bool {
+        self.own_credentials().uses_tls
+    }
+
     pub(super) fn own_credentials(&self) -> Requirement<'_> {
         self.requirements()[0]
     }
