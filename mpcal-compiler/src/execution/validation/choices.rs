@@ -6,7 +6,7 @@
 use mpcal_values::operators as rt;
 use mpcal_values::Value;
 
-use super::direct::{is_name, mentions, Direct, Elements};
+use super::direct::{is_name, mentions, Direct, Elements, Memo};
 use super::request_ids::Numbering;
 use crate::execution::interpreter::context::EvalContext;
 use crate::execution::interpreter::inputs::Input;
@@ -31,6 +31,8 @@ pub(crate) struct Replay {
     pub(crate) hints: Vec<Value>,
     /// The number of hints that the current path has used.
     pub(crate) hint_count: usize,
+    /// The values of costly expressions, which all paths share.
+    pub(crate) memo: Memo,
 }
 
 #[derive(Clone)]

@@ -8,16 +8,18 @@
 //! then evaluates that expression with `mpcal-eval`.
 
 mod builtins;
+mod memo;
 mod sets;
 mod updates;
 mod witnesses;
 
-use std::cell::OnceCell;
+use std::cell::RefCell;
 use std::sync::OnceLock;
 
 use mpcal_values::operators as rt;
 use mpcal_values::{EvalError, Function, Seq, Set, Value};
 
+pub(crate) use self::memo::Memo;
 pub(crate) use self::sets::Elements;
 pub(crate) use self::updates::{is_name, mentions};
 pub(crate) use self::witnesses::witnesses;
@@ -90,8 +92,11 @@ impl Scope for EvalContext<'_> {
 pub(crate) struct Direct<'e> {
     program: &'e Program,
     scope: &'e dyn Scope,
-    /// The value of `$variable`, once it has been looked up.
-    mapped_variable: OnceCell<Option<&'e Value>>,
+    memo: Option<&'e Memo>,
+    /// The inputs that have been read so far, with their values.
+    read_inputs: RefCell<Vec<(Input, &'e Value)>>,
+    /// The number of elements visited and operators called so far.
+    work: usize,
     /// The names that are in scope, innermost last.
     names: Vec<(BoundId, Meaning<'e>)>,
     depth: usize,
@@ -101,23 +106,39 @@ pub(crate) struct Direct<'e> {
 
 impl<'e> Direct<'e> {
     pub(crate) fn new(context: &'e EvalContext<'_>) -> Self {
-        let (mapped_variable, names) = Default::default();
         Self {
             program: context.program,
             scope: context,
-            mapped_variable,
-            names,
+            memo: context.replay.as_ref().map(|replay| &replay.memo),
+            read_inputs: RefCell::default(),
+            work: 0,
+            names: Vec::new(),
             depth: 0,
             has_overflowed: false,
         }
     }
 
     fn input(&self, e: &Expr) -> Option<&'e Value> {
-        match Input::of(e)? {
-            input @ Input::MappedVariable => *self
-                .mapped_variable
-                .get_or_init(|| self.scope.input_value(input)),
-            input => self.scope.input_value(input),
+        self.input_value(Input::of(e)?)
+    }
+
+    fn input_value(&self, input: Input) -> Option<&'e Value> {
+        let mut read = self.read_inputs.borrow_mut();
+        if let Some(&(_, value)) = read.iter().find(|(other, _)| *other == input) {
+            return Some(value);
+        }
+
+        let value = self.scope.input_value(input)?;
+        read.push((input, value));
+        Some(value)
+    }
+
+    /// Returns the value of a bound name, if it has one without further evaluation.
+    fn name_value(&self, id: BoundId) -> Option<&Value> {
+        match self.names.iter().rfind(|(bound, _)| *bound == id) {
+            Some((_, Meaning::Value(value))) => Some(value),
+            Some((_, Meaning::Definition(_) | Meaning::Declined)) => None,
+            None => self.scope.name_value(id),
         }
     }
 
@@ -142,7 +163,7 @@ impl<'e> Direct<'e> {
                 Some(by) => self.call(by, &[]),
                 None => Ok(self.program.constants[id.index()].clone()),
             },
-            ExprKind::Call(id, arguments) => self.call(*id, arguments),
+            ExprKind::Call(id, arguments) => self.memoized(e, |this| this.call(*id, arguments)),
             ExprKind::CallConstant(id, arguments) => self.call(
                 self.model().constants[id.index()]
                     .replaced
@@ -189,11 +210,11 @@ impl<'e> Direct<'e> {
             }
             ExprKind::Function(bindings, body) => self
                 .single_update(bindings, body)
-                .or_else(|_| self.comprehension(e)),
+                .or_else(|_| self.memoized(e, |this| this.comprehension(e))),
             ExprKind::Filter(..)
             | ExprKind::Map(..)
             | ExprKind::Quantified(..)
-            | ExprKind::Choose(..) => self.comprehension(e),
+            | ExprKind::Choose(..) => self.memoized(e, |this| this.comprehension(e)),
             ExprKind::Except(base, updates) => {
                 let mut whole = self.value(base)?;
                 updates
@@ -213,14 +234,9 @@ impl<'e> Direct<'e> {
                 }
                 self.value(other.as_deref().ok_or(Declined)?)
             }
-            ExprKind::Let(definitions, body) => self.scoped(|this| {
-                this.names.extend(
-                    definitions
-                        .iter()
-                        .map(|definition| (definition.bound, Meaning::Definition(definition))),
-                );
-                this.value(body)
-            }),
+            ExprKind::Let(definitions, body) => {
+                self.memoized(e, |this| this.let_in(definitions, body))
+            }
             ExprKind::RecordSet(fields) => self.record_set(fields),
             ExprKind::FunctionSet(from, to) => self.function_set(from, to),
             ExprKind::Read(..)
@@ -251,11 +267,7 @@ impl<'e> Direct<'e> {
     /// Returns the value of `e` without cloning it, if `e` consists of names that have values, indices and fields.
     fn stored(&self, e: &Expr) -> Option<&Value> {
         match &e.kind {
-            ExprKind::Bound(id) => match self.names.iter().rfind(|(bound, _)| bound == id) {
-                Some((_, Meaning::Value(value))) => Some(value),
-                Some((_, Meaning::Definition(_) | Meaning::Declined)) => None,
-                None => self.scope.name_value(*id),
-            },
+            ExprKind::Bound(id) => self.name_value(*id),
             ExprKind::Field(record, field) => {
                 rt::value_at(self.stored(record)?, &field.value()).ok()
             }
@@ -336,6 +348,16 @@ impl<'e> Direct<'e> {
         result
     }
 
+    fn let_in(&mut self, definitions: &'e [LetDefinition], body: &'e Expr) -> Outcome<Value> {
+        self.scoped(|this| {
+            let meanings = definitions
+                .iter()
+                .map(|definition| (definition.bound, Meaning::Definition(definition)));
+            this.names.extend(meanings);
+            this.value(body)
+        })
+    }
+
     fn name(&mut self, id: BoundId) -> Outcome<Value> {
         let Some(at) = self.names.iter().rposition(|(bound, _)| *bound == id) else {
             return self.scope.name_value(id).cloned().ok_or(Declined);
@@ -387,6 +409,7 @@ impl<'e> Direct<'e> {
             return Err(Declined);
         }
         self.depth += 1;
+        self.work += 1;
         let result = self.scoped(|this| {
             let start = this.names.len();
             for argument in arguments {
@@ -508,6 +531,7 @@ impl<'e> Direct<'e> {
     ) -> Outcome<bool> {
         // The last name changes fastest, as on a node but not in TLC. The order decides whether an error is reached.
         let Some(((names, is_tuple, elements), rest)) = groups.split_first() else {
+            self.work += 1;
             return visit(self, chosen);
         };
         elements.any(|element| {

@@ -93,7 +93,7 @@ impl<'e> Direct<'e> {
     /// Evaluates an operator whose result is an integer. Returns `None` for any other operator.
     pub(super) fn arithmetic(&mut self, op: Op, operands: &'e [Expr]) -> Outcome<Option<i64>> {
         Ok(Some(match (op, operands) {
-            (Op::Cardinality, [a]) => i64::try_from(self.cardinality(a)?).map_err(|_| Declined)?,
+            (Op::Cardinality, [a]) => self.cardinality(a)?,
             (Op::Len, [a]) => self.inspect(a, |a| {
                 if let Value::Seq(a) = a {
                     Ok(rt::len(a))

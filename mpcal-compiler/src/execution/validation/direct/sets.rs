@@ -196,20 +196,31 @@ impl<'e> Direct<'e> {
     }
 
     /// Returns the number of elements of `set`. A domain or the result of a filter is counted without building it.
-    pub(super) fn cardinality(&mut self, set: &'e Expr) -> Outcome<usize> {
-        let (binding, test) = match &set.kind {
-            ExprKind::Filter(binding, test) => (binding, test),
+    pub(super) fn cardinality(&mut self, set: &'e Expr) -> Outcome<i64> {
+        let len = match &set.kind {
+            ExprKind::Filter(binding, test) => {
+                // This filter is only ever counted, so its entry in the memo table can hold the count.
+                let count = self.memoized(set, |this| this.count(binding, test).map(Value::Int))?;
+                let Value::Int(count) = count else {
+                    return Err(Declined);
+                };
+                return Ok(count);
+            }
             ExprKind::Builtin(op, operands) if op.id == Op::Domain => {
                 let function = self.value(&operands[0])?;
-                return matches!(function, Value::Seq(_) | Value::Function(_))
+                matches!(function, Value::Seq(_) | Value::Function(_))
                     .then(|| length(&function))
-                    .ok_or(Declined);
+                    .ok_or(Declined)?
             }
-            _ => return Ok(self.elements(set)?.len()),
+            _ => self.elements(set)?.len(),
         };
+        i64::try_from(len).map_err(|_| Declined)
+    }
+
+    fn count(&mut self, binding: &'e Binding, test: &'e Expr) -> Outcome<i64> {
         let mut count = 0;
         self.any(std::slice::from_ref(binding), &mut |this, _| {
-            count += usize::from(this.truth(test)?);
+            count += i64::from(this.truth(test)?);
             Ok(false)
         })?;
         Ok(count)
