@@ -208,7 +208,7 @@ pub struct ValidationOptions<'q> {
 /// Searches for a behaviour of `model` that matches `recording`.
 ///
 /// Runs up to four searches with different heuristics, until one succeeds. Calls `on_progress` after every 1,000
-/// states or attempted steps.
+/// states or attempted steps, and whenever the match has grown by more than a thousandth of the recording.
 ///
 /// # Errors
 /// Fails if the recording or the options name a process, parameter or global variable that the model does not have, or

@@ -213,9 +213,8 @@ impl Check {
                 most,
                 behaviour: self.itf.is_some() || self.html.is_some(),
             };
-            let mut meter = progress::Meter::new(format);
-            validate_run(&model, &recording, &question, &mut |progress| {
-                meter.show(progress)
+            progress::reporting(format, recording.len(), |on_progress| {
+                validate_run(&model, &recording, &question, on_progress)
             })
         });
         let validation =

@@ -126,6 +126,9 @@ const MIN_STALL_LIMIT: usize = 25_000;
 /// The work between two progress reports.
 const REPORT_INTERVAL: usize = 1_000;
 
+/// The largest number of further reports, which tell that the match has grown.
+const MAX_ADVANCE_REPORTS: usize = 1_000;
+
 /// A recording and its model, with the analyses that all searches share.
 pub(super) struct Problem<'m> {
     model: &'m Interpreted,
@@ -250,6 +253,8 @@ pub(super) struct TraceSearch<'m> {
     work_at_progress: usize,
     /// The value of `work` at the last progress report.
     work_at_report: usize,
+    /// The number of matched steps at the last progress report.
+    taken_at_report: usize,
     heuristics: Heuristics,
     /// `true` if the search never evicts the states of old nodes from memory. This is set when the caller wants the
     /// verdict to include the sequence of model states that matches the recording.
@@ -373,6 +378,7 @@ impl<'m> TraceSearch<'m> {
             work: 0,
             work_at_progress: 0,
             work_at_report: 0,
+            taken_at_report: 0,
             heuristics,
             keeps_all,
             has_skipped: Cell::default(),
@@ -458,12 +464,16 @@ impl<'m> TraceSearch<'m> {
         )
     }
 
-    /// Calls `on_progress` if enough work has been done since the last call.
+    /// Calls `on_progress` if enough work has been done, or enough steps have been matched, since the last call.
     fn report_progress(&mut self, on_progress: &mut dyn FnMut(Progress)) {
-        if self.work >= self.work_at_report + REPORT_INTERVAL {
+        // The steps of a short recording may be slow, and never add up to the interval.
+        let taken = self.nodes[self.furthest].taken;
+        let has_advanced = taken > self.taken_at_report + self.logs.len / MAX_ADVANCE_REPORTS;
+        if has_advanced || self.work >= self.work_at_report + REPORT_INTERVAL {
             self.work_at_report = self.work;
+            self.taken_at_report = taken;
             on_progress(Progress {
-                explained: self.nodes[self.furthest].taken,
+                explained: taken,
                 all: self.logs.len,
                 states: self.nodes.len(),
             });
