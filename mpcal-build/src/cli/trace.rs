@@ -11,6 +11,7 @@ mod progress;
 mod remarks;
 mod shiviz;
 mod tla;
+mod wrong_model;
 
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read};
@@ -158,13 +159,32 @@ impl Trace {
 }
 
 impl Check {
-    /// Compiles the model with its properties, and prints the diagnostics.
-    fn compile(&self, config: &Config, format: MessageFormat) -> Result<Compilation, Exit> {
+    /// Compiles the model, and fails if the recorded program was built from another one.
+    fn compile(
+        &self,
+        recording: &Recording,
+        config: &Config,
+        format: MessageFormat,
+    ) -> Result<Compilation, Exit> {
+        wrong_model::require_model(&self.file, config, format)?;
+        let compilation = config
+            .compilation(&self.file)
+            .map_err(|error| report::file_error(format, &error))?;
+        wrong_model::require_archetypes(&self.file, &compilation, recording, format)?;
+        Ok(compilation)
+    }
+
+    /// Prints the diagnostics of the model and its properties, and fails if there is an error.
+    fn diagnose(
+        &self,
+        compilation: &Compilation,
+        config: &Config,
+        format: MessageFormat,
+    ) -> Result<(), Exit> {
         let unreadable = |error| report::file_error(format, &error);
-        let compilation = config.compilation(&self.file).map_err(unreadable)?;
         if compilation.checkable_model().is_some() && !compilation.has_errors() {
             report::show(compilation.sources(), &compilation.diagnostics(), format);
-            return Ok(compilation);
+            return Ok(());
         }
 
         // `verify` falls back to the translation for a name such as `Next`, but a log is matched against archetypes.
@@ -198,13 +218,19 @@ impl Check {
         if self.crashes {
             config.scenario.crashes = Some(1);
         }
-        #[cfg(feature = "cluster")]
-        let _configuration = match &self.cluster {
-            Some(path) => super::placement::apply(path, &self.file, &mut config, format)?,
-            None => None,
-        };
 
-        let compilation = self.compile(&config, format)?;
+        // A wrong model is reported first, because its errors would otherwise blame the cluster file.
+        let compilation = self.compile(&recording, &config, format)?;
+        #[cfg(feature = "cluster")]
+        let (_configuration, compilation) = match &self.cluster {
+            Some(path) => {
+                let changed = super::placement::apply(path, &self.file, &mut config, format)?;
+                (changed, self.compile(&recording, &config, format)?)
+            }
+            None => (None, compilation),
+        };
+        self.diagnose(&compilation, &config, format)?;
+
         let most = self.max_states.unwrap_or(100_000 + 4 * recording.len());
         let validation = mpcal_compiler::with_stack(|| {
             let model = Interpreted::new(&compilation)?;
@@ -223,7 +249,7 @@ impl Check {
         let has_node_crashes = compilation.crash_count().is_some_and(|count| count > 0);
         let remarks = remarks::Remarks::new(&validation, &recording, has_node_crashes);
         let text = match format {
-            MessageFormat::Human => as_text(verdict) + &remarks.text(),
+            MessageFormat::Human => as_text(verdict, &recording) + &remarks.text(),
             MessageFormat::Json => format!("{}\n", remarks.extend(as_json(verdict))),
         };
         print(&text, format)?;
@@ -246,7 +272,7 @@ impl Check {
         }
         let is_valid = matches!(verdict, Verdict::Explained { .. });
         if let Some(path) = self.html.as_ref().filter(|_| !is_valid) {
-            let summary = as_text(verdict);
+            let summary = as_text(verdict, &recording);
             let build =
                 || page::of_validation(&self.file, &compilation, &recording, &validation, &summary);
             let document = mpcal_compiler::with_stack(build)
@@ -437,7 +463,7 @@ fn open(path: &Path) -> io::Result<Input> {
 }
 
 /// Returns the human-readable form of a trace validation verdict.
-fn as_text(verdict: &Verdict) -> String {
+fn as_text(verdict: &Verdict, recording: &Recording) -> String {
     match verdict {
         Verdict::Explained {
             steps,
@@ -452,7 +478,15 @@ fn as_text(verdict: &Verdict) -> String {
             };
             let mut text = format!("the trace is valid: the model matches {steps}");
             if *others > 0 {
-                text += &format!(", with {others} unrecorded in between");
+                let mut recorded = recording.processes.iter().flat_map(|log| &log.steps);
+                let restarts = if recorded.any(|step| step.starts_again) {
+                    "for restarts, or "
+                } else {
+                    ""
+                };
+                text += &format!(
+                    ", and adds {others} {restarts}for processes whose log is missing or has ended"
+                );
             }
             if *undone > 0 {
                 text += &format!("; crashes rolled back {undone} of the recorded steps");

@@ -1,6 +1,7 @@
 //! Tests of what trace validation reports apart from its verdict.
 
 mod cost;
+mod messages;
 
 use mpcal_check::trace::{validate_run, Recording, ValidationOptions};
 use mpcal_check::Interpreted;

@@ -69,6 +69,7 @@ impl Tla {
                 None,
             ));
         }
+        super::wrong_model::require_model(&self.file, config, format)?;
         let compilation = report::compile(config, &self.file, format, |c| c.normal().is_some())?;
         let following = compilation
             .trace_validation_model()
