@@ -108,6 +108,8 @@ pub struct Config {
     /// The processes that the cluster file of `verify --cluster` puts on no node.
     #[cfg(feature = "cli")]
     pub(crate) unplaced: Vec<String>,
+    /// The text of a module that is compiled in place of the input file, and the name under which it extends that file.
+    pub(crate) wrapper: Option<(String, String)>,
 }
 
 /// The output of a successful compilation.
@@ -362,8 +364,21 @@ impl Config {
         directory: Option<&Path>,
         inputs: &Inputs,
     ) -> Compilation {
-        let reader = |module: &str| self.read_module(module, directory, inputs);
-        Compilation::with_reader(model, &reader, self.options(configuration))
+        let mut options = self.options(configuration);
+        let (root, extended) = match &self.wrapper {
+            Some((text, name)) => {
+                options.may_extend = true;
+                let root = Source::new("the cluster file's constants", text.clone());
+                (root, Some((name, model)))
+            }
+            None => (model, None),
+        };
+
+        let reader = |module: &str| match &extended {
+            Some((name, model)) if *name == module => Ok(Some(model.clone())),
+            Some(_) | None => self.read_module(module, directory, inputs),
+        };
+        Compilation::with_reader(root, &reader, options)
             .with_scenario(self.scenario.clone())
             .with_deployment(self.deployment)
             .with_rust_attributes(self.attributes.clone())

@@ -1,6 +1,8 @@
 //! `--cluster FILE`: takes the constants, the nodes, the link capacities and `lost_data` from a generated node's
 //! cluster file.
 
+mod run_constants;
+
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::Path;
@@ -12,8 +14,18 @@ use mpcal_runtime::resource::MailboxConfig;
 use mpcal_values::Value;
 use tempfile::NamedTempFile;
 
+use self::run_constants::Wrapper;
 use crate::cli::{report, route, Exit, MessageFormat};
 use crate::Config;
+
+/// The check that a cluster file is applied to.
+#[derive(Clone, Copy)]
+pub(super) enum Purpose {
+    /// A search of the model's states. A collection that the configuration defines with `<-` keeps that value.
+    Search,
+    /// The validation of a recorded run, which has used every constant in the file.
+    Trace,
+}
 
 /// Applies the cluster file at `path` to the `config` of `model`.
 ///
@@ -21,6 +33,7 @@ use crate::Config;
 pub(super) fn apply(
     path: &Path,
     model: &Path,
+    purpose: Purpose,
     config: &mut Config,
     format: MessageFormat,
 ) -> Result<Option<NamedTempFile>, Exit> {
@@ -40,9 +53,19 @@ pub(super) fn apply(
         .map_err(|error| refuse(error.to_string()))?;
 
     let open_sets = open_sets(&compilation);
-    let changed = configure(&outline, &compilation, &open_sets, format).map_err(refuse)?;
+    let mut wrapper = Wrapper::default();
+    let changed = configure(
+        &outline,
+        &compilation,
+        &open_sets,
+        purpose,
+        &mut wrapper,
+        format,
+    )
+    .map_err(refuse)?;
     if let Some(changed) = &changed {
         config.configuration(changed.path());
+        config.wrapper = wrapper.module(compilation.sources().model());
         compilation = config.compilation(model).map_err(unreadable)?;
     }
 
@@ -67,11 +90,14 @@ fn open_sets(compilation: &Compilation) -> OpenSets {
     entries.collect()
 }
 
-/// Writes a copy of the model's configuration with the cluster's constants, unless they are the same.
+/// Writes a copy of the model's configuration with the cluster's constants, unless they are the same. Adds the values
+/// that a configuration cannot express to `wrapper`.
 fn configure(
     outline: &ClusterOutline<'_>,
     compilation: &Compilation,
     open_sets: &OpenSets,
+    purpose: Purpose,
+    wrapper: &mut Wrapper,
     format: MessageFormat,
 ) -> Result<Option<NamedTempFile>, String> {
     let mut configuration = compilation.configuration().cloned().unwrap_or_default();
@@ -79,22 +105,34 @@ fn configure(
 
     let mut changes = Vec::new();
     let visited = outline.each_constant(|name, given| {
-        let Some(old) = checked.get(name) else {
-            // Without a sample, an array may be a set or a sequence.
-            if !matches!(given, Value::Seq(_)) && configuration.set_value(name, given) {
-                changes.push(format!("{name} = {given}"));
+        let sample = checked.get(name);
+        let typed = match purpose {
+            Purpose::Search => None,
+            Purpose::Trace => run_constants::read(compilation, name, given, sample),
+        };
+
+        let Some(old) = sample else {
+            // Without a type or a sample, an array may be a set or a sequence.
+            if let Some(new) = typed {
+                wrapper.set(&mut configuration, name, &new);
+                changes.push(change(name, &new, purpose));
+            } else if !matches!(given, Value::Seq(_)) && configuration.set_value(name, given) {
+                changes.push(change(name, given, purpose));
             } else {
-                report::note(
-                    format,
-                    &format!(
-                        "`{name}` keeps its value from the configuration, where it is no literal"
-                    ),
-                );
+                let reason = match purpose {
+                    Purpose::Search => "where it is no literal",
+                    Purpose::Trace => {
+                        "because the cluster file's value is opaque or has another type"
+                    }
+                };
+                let note = format!("`{name}` keeps its value from the configuration, {reason}");
+                report::note(format, &note);
             }
             return Ok(());
         };
 
-        let mut new = convert(given, Some(old))
+        let mut new = typed
+            .or_else(|| convert(given, Some(old)))
             .ok_or_else(|| format!("`{name}` needs a value like {old}, found {given}"))?;
 
         // Further members may join, so a short list in the file must not shrink the check.
@@ -107,8 +145,9 @@ fn configure(
             }
         }
 
-        if new != *old && configuration.set_value(name, &new) {
-            changes.push(format!("{name} = {new}"));
+        if new != *old {
+            wrapper.set(&mut configuration, name, &new);
+            changes.push(change(name, &new, purpose));
         }
         Ok(())
     });
@@ -129,11 +168,24 @@ fn configure(
         .crash_count()
         .map(|count| format!("\\* @crashes: {count};\n"))
         .unwrap_or_default();
+    let configuration = wrapper.redirect(&configuration);
     let written = NamedTempFile::with_suffix(".cfg")
         .and_then(|mut file| write!(file, "{configuration}{crashes}").map(|()| file));
     written
         .map(Some)
         .map_err(|error| format!("cannot write a temporary configuration: {error}"))
+}
+
+/// The number of characters after which the value of a run's constant is cut off in a note.
+const MAX_NOTED: usize = 200;
+
+/// Returns the entry for one constant in the note that lists the changes.
+fn change(name: &str, value: &Value, purpose: Purpose) -> String {
+    let text = value.to_string();
+    match (purpose, text.char_indices().nth(MAX_NOTED)) {
+        (Purpose::Trace, Some((end, _))) => format!("{name} = {}…", &text[..end]),
+        (Purpose::Search, _) | (Purpose::Trace, None) => format!("{name} = {text}"),
+    }
 }
 
 /// Converts an untyped value of a cluster file to the type of `sample`. Returns `None` if it has another type.

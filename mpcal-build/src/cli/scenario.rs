@@ -38,7 +38,8 @@ impl ScenarioFlags {
 
         #[cfg(feature = "cluster")]
         if let Some(path) = &self.cluster_file {
-            let configuration = super::placement::apply(path, model, &mut config, format)?;
+            let purpose = super::placement::Purpose::Search;
+            let configuration = super::placement::apply(path, model, purpose, &mut config, format)?;
             return Ok((config, configuration));
         }
         Ok((config, None))

@@ -224,7 +224,9 @@ impl Check {
         #[cfg(feature = "cluster")]
         let (_configuration, compilation) = match &self.cluster {
             Some(path) => {
-                let changed = super::placement::apply(path, &self.file, &mut config, format)?;
+                let purpose = super::placement::Purpose::Trace;
+                let changed =
+                    super::placement::apply(path, &self.file, purpose, &mut config, format)?;
                 (changed, self.compile(&recording, &config, format)?)
             }
             None => (None, compilation),

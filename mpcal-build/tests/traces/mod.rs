@@ -1,5 +1,7 @@
 //! Tests of what trace validation reports apart from its verdict.
 
+#[cfg(feature = "cluster")]
+mod cluster_constants;
 mod cost;
 mod messages;
 
