@@ -1,5 +1,10 @@
 //! Tests of what trace validation reports apart from its verdict.
 
+#[cfg(feature = "cluster")]
+mod cluster_constants;
+mod cost;
+mod messages;
+
 use mpcal_check::trace::{validate_run, Recording, ValidationOptions};
 use mpcal_check::Interpreted;
 use mpcal_compiler::{Compilation, Options, Source};
