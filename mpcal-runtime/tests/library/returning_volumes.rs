@@ -271,6 +271,7 @@ async fn a_former_log_is_an_old_copy_even_if_a_wipe_is_tolerated() {
 
     let error = site.mount(0, 'a').await.unwrap();
     assert!(error.contains("has an old copy"), "{error}");
+    assert!(error.contains("keeps this volume"), "{error}");
     site.exchange("the return").await;
     assert_eq!(site.mount(0, 'a').await, None);
 }

@@ -248,7 +248,7 @@ impl Gatekeeper {
                 }
             });
 
-            let evidence = evidence(&peer.name, own.finding);
+            let evidence = evidence(&peer.name, own, memory);
             self.record_loss(own_verdict, own.finding == Finding::OldCopy, evidence)?;
         }
         self.check_running().map_err(Refusal::Unfit)?;
@@ -519,12 +519,18 @@ impl Gatekeeper {
     }
 }
 
-/// Returns the clause that says how the node `witness` has revealed a loss.
-fn evidence(witness: &str, finding: Finding) -> String {
-    match finding {
-        Finding::OldCopy => {
-            format!("`{witness}` has seen later records of its log, or a newer log")
-        }
+/// Returns the clause that says how the node `witness`, whose sighting of this node is `memory`, has revealed a loss.
+fn evidence(witness: &str, own: &Statement, memory: Option<&Sighting>) -> String {
+    let logs = own.log.as_ref().zip(memory);
+    let is_former = logs.is_some_and(|(own, memory)| memory.former_logs.contains(&own.log));
+
+    match own.finding {
+        // After a start on an empty disk, the former volume is the one that the operator wants to keep.
+        Finding::OldCopy if is_former => format!(
+            "`{witness}` has since seen it on another volume (accepting the loss keeps this volume, and drops the \
+             writes to that one)"
+        ),
+        Finding::OldCopy => format!("`{witness}` has seen later records of its log"),
         Finding::Intact | Finding::OtherLog => format!("`{witness}` knows it with another log"),
     }
 }
