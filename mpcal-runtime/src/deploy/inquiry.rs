@@ -16,7 +16,7 @@ use tracing::Instrument;
 use super::cluster::NodeSpec;
 use super::error::Result;
 use super::node::NodeCore;
-use super::report::{Disclosure, NodeReport};
+use super::report::{Disclosure, NodeReport, PeerReport};
 use crate::host;
 use crate::resource::{Control, MailboxConfig};
 
@@ -28,6 +28,10 @@ const REQUEST_TIME: Duration = Duration::from_secs(5);
 
 /// The time that a peer has for a trial handshake. A report may take as long, so the command allows for it.
 const TRIAL_TIME: Duration = Duration::from_secs(1);
+
+/// The result of a trial handshake that the peer has ended without a reason.
+const CLOSED: &str =
+    "the peer closed the connection during the handshake: its log says why, unless it runs release 0.1.4";
 
 pub(super) const VARIABLES_REFUSED: &str =
     "variables are users' data: to serve them, set `expose_variables = true` in the node's cluster file";
@@ -66,7 +70,11 @@ async fn answer(mut control: Control, node: Weak<NodeCore>) -> io::Result<()> {
 
     let (mut report, refusals) = join(report, join_all(trials)).await;
     for (peer, refusal) in peers.iter().zip(refusals) {
-        if let Some(refusal) = refusal {
+        let is_peer = |known: &PeerReport| known.node.as_ref() == Some(&peer.name);
+        let is_connected = report.peers.iter().any(|it| is_peer(it) && it.connected);
+
+        // A peer of release 0.1.4 closes the channel that it lacks, although its links work.
+        if let Some(refusal) = refusal.filter(|it| !(is_connected && it == CLOSED)) {
             report.add_refusal(peer, refusal);
         }
     }
@@ -95,9 +103,7 @@ async fn find_refusal(peer: &NodeSpec, config: &MailboxConfig) -> Option<String>
 
     // A peer that refuses a certificate may close the connection without a reason.
     let uses_tls = config.connects_with_tls();
-    (uses_tls && Control::is_closed_by_peer(&error)).then(|| {
-        "the peer closed the connection during the handshake: its log says why, unless it runs release 0.1.4".to_owned()
-    })
+    (uses_tls && Control::is_closed_by_peer(&error)).then(|| CLOSED.to_owned())
 }
 
 /// Asks `node` for its status. It leaves its variables out unless its own cluster file allows them.
