@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
@@ -78,6 +78,11 @@ impl NewDirectories {
     /// Lists `directory` and its ancestors, as far as they do not exist. The list is empty on a custom host, because
     /// [`Disk`](host::Disk) cannot remove a directory.
     fn missing_for(directory: &Path) -> Self {
+        // `new/../old` does not exist before `new` does, although `old` may.
+        if directory.components().any(|it| it == Component::ParentDir) {
+            return Self(Vec::new());
+        }
+
         let is_missing = |path: &&Path| host::is_os() && matches!(path.try_exists(), Ok(false));
         let missing = directory.ancestors().take_while(is_missing);
         Self(missing.map(Path::to_owned).collect())
