@@ -219,6 +219,7 @@ pub trait Observe: Send + 'static {
 
     /// Notifies the observer that `node`, which has [crashed](Self::crash), has
     /// [lost its disk](PermanentFault::DiskLoss).
+    #[doc(hidden)]
     fn lose_disk(&mut self, node: &str) {
         let _ = node;
     }

@@ -237,6 +237,7 @@ table! {
     /// A crash of the process.
     Crash: Row { crash: Some(OnCrash::Recover), implies_recovery: true, ..row(Kind::Crash, "crash") },
     /// A set of messages, of which each process sees a growing subset.
+    #[doc(hidden)]
     MessageSet: Row {
         contents: Contents::Messages,
         domain: DomainUse::Elements,
@@ -244,8 +245,10 @@ table! {
         ..row(Kind::MessageSet, "message_set")
     },
     /// A write of many messages to one mailbox of a link.
+    #[doc(hidden)]
     Batch: batch(Delivery::Reliable),
     /// A write of many messages to one mailbox of a link that may lose messages.
+    #[doc(hidden)]
     LossyBatch: batch(Delivery::Relaxed),
 }
 

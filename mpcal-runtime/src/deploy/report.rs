@@ -112,6 +112,7 @@ impl<C> NodeHandle<C> {
     ///
     /// # Cancel safety
     /// This method is cancel safe.
+    #[doc(hidden)]
     pub async fn report_with_variables(&self) -> NodeReport {
         self.core.report(Disclosure::Variables).await
     }

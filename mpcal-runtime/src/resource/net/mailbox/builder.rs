@@ -52,6 +52,7 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
     }
 
     /// Sets the label `link` of the mailboxes' [metrics](crate::measure). The default is the name of the channel.
+    #[doc(hidden)]
     pub fn name(mut self, name: &str) -> Self {
         self.settings.name = Some(name.to_owned());
         self
