@@ -21,6 +21,7 @@ use crate::value::{Data, Value};
 /// a flag of [`main`](crate::deploy::Deployment::main).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[must_use]
+#[non_exhaustive]
 pub struct NodeOptions {
     pub(super) cluster: Option<PathBuf>,
     pub(super) node: Option<String>,

@@ -15,6 +15,7 @@ use super::secret::Secret;
 /// or without TLS only if the value says so.
 #[derive(Clone, Debug, Default)]
 #[must_use]
+#[non_exhaustive]
 pub struct AcceptedCredentials {
     secret: Difference<Secret>,
     #[cfg(feature = "tls")]
