@@ -8,6 +8,8 @@ use anyhow::Result;
 use mpcal_runtime::deploy::{Backup, NodeOptions};
 use mpcal_test_support::free_address;
 use rcgen::{ExtendedKeyUsagePurpose, SanType};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
 use tokio::process::Command;
 
 use crate::network::tls::Authority;
@@ -20,6 +22,9 @@ const OLD: &str = "mailboxes = { secret_file = 'old' }";
 const ACCEPTING: &str =
     "mailboxes = { secret_file = 'old', also_accept = { secret_file = 'new' } }";
 const SWITCHED: &str = "mailboxes = { secret_file = 'new', also_accept = { secret_file = 'old' } }";
+
+const TLS: &str =
+    "mailboxes = { tls = { authority = 'ca.pem', certificate = 'node.pem', key = 'node.key' } }";
 
 /// The files and addresses of a lock server and one client.
 struct Site {
@@ -210,6 +215,56 @@ async fn an_idle_cluster_reports_a_refusal_as_long_as_it_lasts() -> Result<()> {
     Ok(())
 }
 
+/// Forwards a connection to `node`, unless it is for the status channel, which a node of release 0.1.4 closes.
+async fn forward_like_0_1_4(mut inbound: TcpStream, node: SocketAddr) -> Result<()> {
+    // The header has four magic bytes, the length of the channel's name, and the name.
+    let mut start = [0; 5];
+    inbound.read_exact(&mut start).await?;
+    let mut channel = vec![0; start[4].into()];
+    inbound.read_exact(&mut channel).await?;
+    if channel == b"mpcal.status" {
+        return Ok(());
+    }
+
+    let mut outbound = TcpStream::connect(node).await?;
+    outbound.write_all(&[&start[..], &channel].concat()).await?;
+    tokio::io::copy_bidirectional(&mut inbound, &mut outbound).await?;
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_working_link_outweighs_a_closed_trial_handshake() -> Result<()> {
+    let site = Site::new();
+    Authority::new().issue(&site.directory, |parameters| {
+        parameters.subject_alt_names = vec![SanType::IpAddress(site.server.ip())];
+    });
+    let file = site.file("cluster.toml", TLS, site.server);
+
+    let listen = free_address();
+    let proxy = TcpListener::bind(site.server).await?;
+    tokio::spawn(async move {
+        while let Ok((inbound, _)) = proxy.accept().await {
+            tokio::spawn(forward_like_0_1_4(inbound, listen));
+        }
+    });
+
+    let deployment = locks::deployment();
+    let mut cluster = deployment.load(&file)?;
+    cluster.nodes[0].listen = Some(listen);
+    cluster.nodes[0].data = Some(site.directory.path().join("server"));
+    let _server = deployment.start(&cluster, "server").await?;
+    let mut client = Program::node(&file, "client").await?;
+
+    // Without a link, nothing tells the old release from a peer that refuses the certificate.
+    let peer = "peer `server` at 10.0.0.1:7000";
+    site.status(&format!("{peer}: unreachable: the peer closed"))
+        .await;
+
+    assert_eq!(client.ask("\"acquire\"").await?, "\"granted\"");
+    site.status(&format!("{peer}: connected")).await;
+    Ok(())
+}
+
 #[tokio::test]
 async fn a_frozen_node_is_told_from_one_that_is_down() -> Result<()> {
     let site = Site::new();
@@ -296,6 +351,13 @@ async fn a_failed_backup_removes_only_the_directories_that_it_created() -> Resul
         assert!(error.ends_with("every node must be running"), "{error}");
         assert_eq!(std::fs::read_dir(&existing)?.count(), 0);
     }
+
+    // This path names the existing directory, but only once the backup has created `new`.
+    let detour = site.directory.path().join("new/../backups");
+    let error = deployment.backup(&cluster, detour).await.unwrap_err();
+    let error = error.to_string();
+    assert!(error.ends_with("every node must be running"), "{error}");
+    assert!(existing.exists());
     Ok(())
 }
 
@@ -335,8 +397,7 @@ async fn a_node_warns_of_a_certificate_that_its_peers_will_refuse() -> Result<()
     let site = Site::new();
     let authority = Authority::new();
     authority.issue(&site.directory, |_| {});
-    let tls = "mailboxes = { tls = { authority = 'ca.pem', certificate = 'node.pem', key = 'node.key' } }";
-    let file = site.file("cluster.toml", tls, site.server);
+    let file = site.file("cluster.toml", TLS, site.server);
     let options = NodeOptions::cluster(&file).node("server");
     let server = locks::deployment().spawn(options).await?;
 
