@@ -36,6 +36,7 @@ mod payloads;
 mod program;
 mod progress;
 mod ready_sets;
+mod relays;
 mod replication;
 mod selective_receive;
 mod shards;

@@ -1,0 +1,103 @@
+//! A front node that relays calls to stores, while a store is down.
+
+use std::time::Duration;
+
+use anyhow::Result;
+use mpcal_runtime::deploy::{json, Cluster, RunningNode};
+use mpcal_runtime::host::sleep;
+use mpcal_runtime::resource::AnswerError;
+use mpcal_runtime::standard::ClientHandle;
+use mpcal_runtime::value::Data;
+
+use self::model::{Constants, LossyRelayHandle, RelayHandle};
+use crate::durable_replication::warnings_of;
+
+mod model {
+    mpcal_runtime::include_model!("relays");
+}
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// The capacity of each link and of each queue of requests.
+const CAPACITY: usize = 4;
+
+type Node = RunningNode<Constants>;
+
+/// Returns a cluster with all relays on the node `front`, and each store on a node such as `store-1`.
+fn layout() -> Result<Cluster<Constants>> {
+    let mut cluster = model::deployment().loopback(7000)?.name_nodes("store");
+    cluster = cluster.colocate("front", 11_i64..=13);
+    for name in ["inbox", "lossyInbox", "requests"] {
+        cluster = cluster.resource(name, |settings| settings.capacity = Some(CAPACITY));
+    }
+    for node in &mut cluster.nodes {
+        node.data = Some(node.name.clone().into());
+    }
+    Ok(cluster)
+}
+
+async fn start(cluster: &Cluster<Constants>, name: &str) -> Result<Node> {
+    // The previous run releases its log in the background.
+    sleep(SECOND).await;
+    Ok(model::deployment().start(cluster, name).await?)
+}
+
+fn request<T: Data>(id: i64, store: i64, item: i64) -> T {
+    let fields = serde_json::json!({ "requestId": id, "store": store, "item": item });
+    json::from_value(&fields).unwrap()
+}
+
+/// Submits `request`, and returns the item of the reply.
+async fn call<Request: Data, Reply: Data>(
+    relay: &ClientHandle<Request, Reply>,
+    request: Request,
+) -> Result<i64, AnswerError> {
+    let reply = relay.call(request, 10 * SECOND).await?;
+    Ok(json::to_value(&reply)["item"].as_i64().unwrap())
+}
+
+/// Calls a `store` that is down, more often than the outbox and the queue of requests have room for.
+async fn overfill<Request: Data, Reply: Data>(relay: &ClientHandle<Request, Reply>, store: i64) {
+    for _ in 0..4 * CAPACITY {
+        let outcome = call(relay, request(0, store, 1)).await;
+        assert_eq!(outcome, Err(AnswerError::TimedOut));
+    }
+}
+
+#[test]
+fn a_full_outbox_holds_up_only_its_own_relay() {
+    warnings_of(async {
+        let cluster = layout()?;
+        let front = start(&cluster, "front").await?;
+        let _second_store = start(&cluster, "store-2").await?;
+        let first = front.process::<RelayHandle>(11)?.requests()?;
+        let second = front.process::<RelayHandle>(12)?.requests()?;
+        assert_eq!(call(&first, request(0, 2, 2)).await, Ok(2));
+
+        overfill(&first, 1).await;
+        let held_up = call(&first, request(0, 2, 3)).await;
+        assert_eq!(held_up, Err(AnswerError::TimedOut));
+        assert_eq!(call(&second, request(0, 2, 4)).await, Ok(4));
+
+        let _first_store = start(&cluster, "store-1").await?;
+        assert_eq!(call(&first, request(0, 1, 5)).await, Ok(5));
+        Ok(())
+    });
+}
+
+#[test]
+fn a_lossy_relay_serves_the_other_stores_while_one_is_down() {
+    warnings_of(async {
+        let cluster = layout()?;
+        let front = start(&cluster, "front").await?;
+        let _running_store = start(&cluster, "store-4").await?;
+        let relay = front.process::<LossyRelayHandle>(13)?.requests()?;
+
+        overfill(&relay, 3).await;
+        assert_eq!(call(&relay, request(0, 4, 2)).await, Ok(2));
+
+        let _late_store = start(&cluster, "store-3").await?;
+        assert_eq!(call(&relay, request(0, 3, 1)).await, Ok(1));
+        Ok(())
+    });
+}
