@@ -117,6 +117,8 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
 impl<Request: Data, Reply: Data> CheckedClient<Request, Reply> {
     /// Submits `request`, and waits at most `limit` for its reply.
     ///
+    /// A `requestId` other than 0 must be [unique across restarts](ClientHandle#choosing-your-own-ids).
+    ///
     /// # Errors
     /// Fails at once if the request is too large or not known to be accepted, and otherwise like [`ClientHandle::call`].
     ///

@@ -39,6 +39,15 @@ const ID_FIELD: &str = "requestId";
 /// The handle that a generated node provides refuses a request above its parameter's `max_message`, if set, and logs that.
 /// Use [`checked`](Self::checked) to get an error with that reason instead.
 ///
+/// # Choosing your own ids
+/// **Pass a `requestId` of 0, or never use an id for two different requests, even after a restart.** The handle passes
+/// any other id to the model unchanged, and a call returns the first reply with that id. Such a call can therefore
+/// retry an earlier request, although the handle submits it again and only the model can deduplicate it.
+///
+/// The handle refuses an id only while one of its own calls with that id is unanswered. It does not know the ids of
+/// [`send`](Self::send), or those from before a restart. Their replies may still arrive from another node, a durable link
+/// or a durable process. So do not count from 1 at each start, and do not let independent clients choose their ids.
+///
 /// # Examples
 /// ```
 /// use std::time::Duration;
@@ -194,6 +203,9 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
     }
 
     /// Submits `request`, and waits at most `limit` for its reply.
+    ///
+    /// A `requestId` other than 0 must be [unique across restarts](Self#choosing-your-own-ids), or the call can return
+    /// the reply to an earlier request.
     ///
     /// # Errors
     /// Returns [`AnswerError::TimedOut`] if no reply arrives in time, in which case the request may still be executed.

@@ -38,6 +38,9 @@ const MAX_ABANDONED: usize = 1 << 16;
 /// Requests go into an input channel and responses come from an output channel. They are matched by a correlation key
 /// of type `K`, which the model must copy from each request to its response. Clones share the same client.
 ///
+/// A client knows only its own calls. If a response can outlive a restart, as on a durable link, choose keys that differ
+/// from those of earlier runs. A call could otherwise return the response to an earlier request.
+///
 /// # Examples
 /// ```
 /// use std::time::Duration;

@@ -1,4 +1,4 @@
-//! A front node that relays calls to stores, while a store is down.
+//! A front node that relays calls to stores, while a store is down or the front restarts.
 
 use std::time::Duration;
 
@@ -98,6 +98,38 @@ fn a_lossy_relay_serves_the_other_stores_while_one_is_down() {
 
         let _late_store = start(&cluster, "store-3").await?;
         assert_eq!(call(&relay, request(0, 3, 1)).await, Ok(1));
+        Ok(())
+    });
+}
+
+/// Restarts the front while its request for item 1 is unanswered. Returns the reply to a call for item 2 with the same `id`.
+async fn reply_after_restart(id: i64) -> Result<i64> {
+    let cluster = layout()?;
+    let front = start(&cluster, "front").await?;
+    let relay = front.process::<RelayHandle>(11)?.requests()?;
+    let unanswered = call(&relay, request(id, 1, 1)).await;
+    assert_eq!(unanswered, Err(AnswerError::TimedOut));
+    drop((relay, front));
+
+    let front = start(&cluster, "front").await?;
+    let relay = front.process::<RelayHandle>(11)?.requests()?;
+    let (reply, store) = tokio::join!(call(&relay, request(id, 1, 2)), start(&cluster, "store-1"));
+    store?;
+    Ok(reply?)
+}
+
+#[test]
+fn an_assigned_id_gets_no_reply_from_before_a_restart() {
+    warnings_of(async {
+        assert_eq!(reply_after_restart(0).await?, 2);
+        Ok(())
+    });
+}
+
+#[test]
+fn a_chosen_id_names_the_same_request_after_a_restart() {
+    warnings_of(async {
+        assert_eq!(reply_after_restart(7).await?, 1);
         Ok(())
     });
 }
