@@ -33,7 +33,8 @@
 //!
 //! Each restart increments the node's epoch. A peer is refused if it has an older epoch, an old copy of its log, or
 //! mailboxes that are not durable. A sender whose log lacks messages that its receiver has fails that log for good.
-//! Durable delivery assumes that each node has one log, which is never lost.
+//! A generated node also stops if its log lacks messages that it has acknowledged. Durable delivery assumes that each
+//! node has one log, which is never lost.
 //!
 //! In the model, durable mailboxes are a variable that a crash leaves unchanged. The observed length of an inbox may
 //! shrink after a crash, because messages from other nodes have to be retransmitted.

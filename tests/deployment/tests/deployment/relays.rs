@@ -1,16 +1,18 @@
-//! A front node that relays calls to stores, while a store is down or the front restarts.
+//! A front node that relays calls to stores, while a store is down, the front restarts, or a store returns to an old copy.
 
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use mpcal_runtime::deploy::{json, Cluster, RunningNode};
-use mpcal_runtime::host::sleep;
+use mpcal_runtime::host::{sleep, timeout};
 use mpcal_runtime::resource::AnswerError;
 use mpcal_runtime::standard::ClientHandle;
 use mpcal_runtime::value::Data;
 
 use self::model::{Constants, LossyRelayHandle, RelayHandle};
 use crate::durable_replication::warnings_of;
+use crate::operator::site::copy_volume;
 
 mod model {
     mpcal_runtime::include_model!("relays");
@@ -20,6 +22,9 @@ const SECOND: Duration = Duration::from_secs(1);
 
 /// The capacity of each link and of each queue of requests.
 const CAPACITY: usize = 4;
+
+/// The item that a store does not answer.
+const UNANSWERED: i64 = 0;
 
 type Node = RunningNode<Constants>;
 
@@ -132,4 +137,66 @@ fn a_chosen_id_names_the_same_request_after_a_restart() {
         assert_eq!(reply_after_restart(7).await?, 1);
         Ok(())
     });
+}
+
+/// Returns a copy of the first store's volume that lacks an acknowledged message. The front has logged that
+/// acknowledgement, but has crashed before it stored the position of the store's log.
+async fn unrecorded_copy(cluster: &Cluster<Constants>) -> Result<PathBuf> {
+    let front = start(cluster, "front").await?;
+    let _store = start(cluster, "store-1").await?;
+    let relay = front.process::<RelayHandle>(11)?.requests()?;
+    call(&relay, request(0, 1, 1)).await?;
+    sleep(SECOND).await;
+
+    // The front stores the position that follows the first message, and then none for a quarter of a second. It logs
+    // each acknowledgement with its next message. A reply would reveal the copy, whose outbox would lack it.
+    let notify = || async {
+        relay.send(request(0, 1, UNANSWERED)).await;
+        sleep(Duration::from_millis(50)).await;
+    };
+    let copy = PathBuf::from("copy");
+    notify().await;
+    copy_volume(Path::new("store-1"), &copy)?;
+    notify().await;
+    notify().await;
+    Ok(copy)
+}
+
+fn mount(cluster: &mut Cluster<Constants>, volume: &Path) {
+    let store = cluster.nodes.iter_mut().find(|node| node.name == "store-1");
+    store.unwrap().data = Some(volume.to_owned());
+}
+
+#[test]
+fn a_receiver_stops_if_only_an_acknowledgement_reveals_its_old_copy() {
+    for finds_latest_volume in [false, true] {
+        warnings_of(async {
+            let mut cluster = layout()?;
+            let copy = unrecorded_copy(&cluster).await?;
+            mount(&mut cluster, &copy);
+
+            let front = start(&cluster, "front").await?;
+            let mut store = start(&cluster, "store-1").await?;
+            let ended = timeout(60 * SECOND, store.join()).await;
+            let failure = ended.context("the store keeps running")?.unwrap_err();
+            let failure = failure.to_string();
+            assert!(failure.contains("has an old copy"), "{failure}");
+            assert!(failure.contains("acknowledge message 3"), "{failure}");
+            drop(store);
+
+            // The evidence outlasts a restart. The latest volume lacks the run on the copy, so it is refused too.
+            if finds_latest_volume {
+                mount(&mut cluster, Path::new("store-1"));
+            }
+            let refusal = start(&cluster, "store-1").await.err();
+            let refusal = refusal.context("the store starts")?.to_string();
+            let (_, advice) = refusal.split_once("--accept-loss ").context("no advice")?;
+            cluster.settings.accept_loss.push(advice[..16].to_owned());
+
+            let _store = start(&cluster, "store-1").await?;
+            let relay = front.process::<RelayHandle>(11)?.requests()?;
+            assert_eq!(call(&relay, request(0, 1, 2)).await, Ok(2));
+            Ok(())
+        });
+    }
 }

@@ -175,14 +175,24 @@ fn poll_flush(flush: &mut Option<Flush>, blocked: Option<FlushBarrier>, cx: &mut
     }
 }
 
-/// Describes a message that `remote` has received according to its `points`, although this node's log has not sent it.
-fn find_unsent(peer: &Peer, remote: &PeerInfo, points: &[ResumePoint]) -> Option<String> {
-    peer.outboxes.iter().find_map(|(index, outbox)| {
+/// Pairs each outbox for `remote` with the last message that has arrived there, according to its `points`.
+fn last_arrivals<'p>(
+    peer: &'p Peer,
+    remote: &'p PeerInfo,
+    points: &'p [ResumePoint],
+) -> impl Iterator<Item = (&'p Outbox, u64)> {
+    peer.outboxes.iter().filter_map(|(index, outbox)| {
         let position = remote
             .mailboxes
             .iter()
             .position(|mailbox| mailbox == index)?;
-        let arrived = points.get(position)?.arrived;
+        Some((&**outbox, points.get(position)?.arrived))
+    })
+}
+
+/// Describes a message that `remote` has received according to its `points`, although this node's log has not sent it.
+fn find_unsent(peer: &Peer, remote: &PeerInfo, points: &[ResumePoint]) -> Option<String> {
+    last_arrivals(peer, remote, points).find_map(|(outbox, arrived)| {
         (!outbox.may_have_sent(arrived)).then(|| {
             format!(
                 "{} has received message {arrived} for mailbox {}, which this log has not sent",
@@ -245,6 +255,23 @@ impl<'n> Connection<'n> {
                     endpoint.report_old_copy(evidence.clone()).await;
                 }
                 return Err(io::Error::new(io::ErrorKind::ConnectionRefused, evidence));
+            }
+
+            for (outbox, arrived) in last_arrivals(peer, remote, &theirs) {
+                let Some(acknowledged) = outbox.acknowledged_beyond(arrived) else {
+                    continue;
+                };
+
+                // The missing messages are gone, so only the peer's operator can make the link work again.
+                if peer_position.is_some() {
+                    handshake.report_gap(arrived, acknowledged).await;
+                }
+                let reason = format!(
+                    "peer acknowledged message {acknowledged} for mailbox {} but only has messages up to {arrived}: \
+                     restart the peer with its latest log, not an old copy",
+                    outbox.name
+                );
+                return Err(io::Error::new(io::ErrorKind::ConnectionRefused, reason));
             }
         }
 
@@ -451,9 +478,25 @@ impl<'n> Connection<'n> {
                 }
                 Ok(())
             }
+            Some(Frame::Gap { arrived, acknowledged }) => Err(self.on_gap(arrived, acknowledged)),
             Some(Frame::Heartbeat) => Ok(()),
             _ => Err(violation("malformed or unexpected frame: expected a Message, Ack or Heartbeat frame")),
         }
+    }
+
+    /// Stops this node, whose log lacks a message that it has `acknowledged`. Returns the error that ends the connection.
+    fn on_gap(&self, arrived: u64, acknowledged: u64) -> io::Error {
+        let evidence = format!(
+            "a peer has seen it acknowledge message {acknowledged} of a durable link, but its log ends at message \
+             {arrived}"
+        );
+
+        // An unverified caller may be a copy of the sender, which must not stop this node.
+        let gate = self.endpoint.versions.gate.as_ref();
+        if let Some(gate) = gate.filter(|_| self.peer_position.is_some()) {
+            gate.report_old_copy(evidence.clone());
+        }
+        io::Error::new(io::ErrorKind::ConnectionRefused, evidence)
     }
 
     /// Returns the path to the local inboxes, for a message to the one at index `to`.
@@ -625,8 +668,6 @@ impl SendHalf {
             let remote_position = remote.mailboxes.iter().position(|mailbox| mailbox == index);
             match remote_position {
                 Some(remote_position) => {
-                    let refused = |reason| io::Error::new(io::ErrorKind::ConnectionRefused, reason);
-                    outbox.check(points[remote_position]).map_err(refused)?;
                     outbox.record_session(remote.session);
                     outbox.resume(
                         points[remote_position],

@@ -356,6 +356,17 @@ impl<'c> Handshake<'c> {
         }
     }
 
+    /// Tells the peer that it has `acknowledged` a message, but now has only those up to `arrived`.
+    pub(super) async fn report_gap(&mut self, arrived: u64, acknowledged: u64) {
+        let gap = Frame::Gap {
+            arrived,
+            acknowledged,
+        };
+
+        // The gap remains, so the next connection repeats a report that is lost.
+        let _ = self.send(&gap).await;
+    }
+
     /// Refuses the connection: sends `reason` to the peer, and returns an error with the same text.
     ///
     /// Both nodes log `reason`, so it must make sense from either side. The peer keeps only the first 200 characters.

@@ -374,21 +374,11 @@ impl Outbox {
         self.store.is_none() || sequence <= last
     }
 
-    /// Checks that `point`, the receiver's report of the last message that it has received, includes all that it has
-    /// acknowledged. Only a durable outbox is checked. A mismatch means that the receiver has an old copy of its log.
-    pub(super) fn check(&self, point: wire::ResumePoint) -> Result<(), String> {
-        let queue = self.queue.lock();
-        if self.store.is_some() && point.arrived != 0 && point.arrived + 1 < queue.first {
-            Err(format!(
-                "peer acknowledged message {} for mailbox {} but only has messages up to {}: restart the peer with \
-                 its latest log, not an old copy",
-                queue.first - 1,
-                self.name,
-                point.arrived
-            ))
-        } else {
-            Ok(())
-        }
+    /// Returns the last acknowledged message of a durable outbox, if the receiver now has only the earlier ones up to
+    /// `arrived`. The receiver then has an old copy of its log. One that has no message accepts any sequence number.
+    pub(super) fn acknowledged_beyond(&self, arrived: u64) -> Option<u64> {
+        let acknowledged = self.queue.lock().first - 1;
+        (self.store.is_some() && arrived != 0 && arrived < acknowledged).then_some(acknowledged)
     }
 
     /// Prepares the outbox to send over a new connection, starting with the first message that the receiver lacks.

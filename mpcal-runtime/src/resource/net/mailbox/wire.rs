@@ -119,6 +119,9 @@ pub(super) enum Frame<'f> {
     ReceiptRequest { to: u32, sequence: u64 },
     /// The answer to a `ReceiptRequest`. Unlike an `Ack`, it does not say that the message has been consumed.
     Receipt { mailbox: u32, sequence: u64 },
+    /// A durable sender's answer to a `Resume` that ends at message `arrived`, although the same inbox has acknowledged
+    /// a later one. Only a peer that has presented credentials gets this frame, after which the connection is closed.
+    Gap { arrived: u64, acknowledged: u64 },
 }
 
 /// Serializes a byte slice in one call. By default, serde would serialize the bytes one by one.

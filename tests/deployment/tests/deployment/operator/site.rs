@@ -78,17 +78,8 @@ impl Site {
 
     /// Copies the volume of an idle or stopped node.
     pub(crate) fn snapshot(&self, node: usize) -> Result<PathBuf> {
-        let disk = host::disk();
         let copy = self.empty_volume();
-        disk.create_directory(&copy)?;
-
-        for name in disk.names(&self.volumes[node])? {
-            let mut bytes = Vec::new();
-            disk.open(&self.volumes[node].join(&name), Access::Read)?
-                .read_to_end(&mut bytes)?;
-            disk.open(&copy.join(&name), Access::Create)?
-                .write_all(&bytes)?;
-        }
+        copy_volume(&self.volumes[node], &copy)?;
         Ok(copy)
     }
 
@@ -246,6 +237,21 @@ impl Site {
             }
         }
     }
+}
+
+/// Copies the files in `volume` to the new directory `copy`.
+pub(crate) fn copy_volume(volume: &Path, copy: &Path) -> Result<()> {
+    let disk = host::disk();
+    disk.create_directory(copy)?;
+
+    for name in disk.names(volume)? {
+        let mut bytes = Vec::new();
+        disk.open(&volume.join(&name), Access::Read)?
+            .read_to_end(&mut bytes)?;
+        disk.open(&copy.join(&name), Access::Create)?
+            .write_all(&bytes)?;
+    }
+    Ok(())
 }
 
 pub(crate) fn new_address() -> SocketAddr {
