@@ -8,6 +8,7 @@
 mod chunk;
 pub(crate) mod derived;
 pub(crate) mod entries;
+mod hint;
 pub(crate) mod iter;
 pub(crate) mod list;
 mod node;

@@ -5,15 +5,20 @@
 //! maintains its indexes takes them out before the edit, and attaches them again.
 
 use std::any::Any;
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, MutexGuard};
 
-/// The element of a collection that an edit affects.
+use smallvec::SmallVec;
+
+/// An edit of one element of a collection.
 #[derive(Clone, Copy)]
 pub(crate) enum Target<'k> {
-    /// The element at this position.
-    Existing(usize),
-    /// A key that the collection lacks.
-    New(&'k dyn Any),
+    /// The element at this position gets a value that is not known yet.
+    Edited(usize),
+    /// The element at this position is removed.
+    Removed(usize),
+    /// A key that the collection lacks is added, with this value.
+    Added(&'k dyn Any, &'k dyn Any),
 }
 
 /// An index whose types are erased.
@@ -27,38 +32,21 @@ pub(crate) trait Index: Any + Send + Sync {
     fn catch_up(&mut self, collection: &dyn Any);
 }
 
-type IndexList = Vec<Box<dyn Index>>;
+/// Every step that edits an indexed collection copies this list, and most collections have one index.
+type IndexList = SmallVec<[Box<dyn Index>; 1]>;
 
 /// The indexes of one version of a collection.
-#[derive(Default)]
-pub(crate) struct Indexes(Box<Mutex<IndexList>>);
+pub(crate) struct Indexes(IndexList);
 
 impl Indexes {
-    fn lock(&self) -> MutexGuard<'_, IndexList> {
-        self.0.lock().unwrap_or_else(|poisoned| {
-            // A panic may have left an index without a change, so the next search must build it again.
-            let mut list = poisoned.into_inner();
-            list.clear();
-            self.0.clear_poison();
-            list
-        })
-    }
-
-    fn list_mut(&mut self) -> &mut IndexList {
-        if self.0.is_poisoned() {
-            drop(self.lock());
-        }
-        self.0.get_mut().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Notes that `target` is about to change. Drops the indexes that cannot follow the change.
     pub(crate) fn before_change(&mut self, collection: &dyn Any, target: Target<'_>) {
-        self.list_mut()
-            .retain_mut(|index| index.before_change(collection, target));
+        self.0
+            .retain(|index| index.before_change(collection, target));
     }
 
     pub(crate) fn catch_up(&mut self, collection: &dyn Any) {
-        for index in self.list_mut() {
+        for index in &mut self.0 {
             index.catch_up(collection);
         }
     }
@@ -66,7 +54,11 @@ impl Indexes {
 
 /// The indexes in a tree's root. A clone is empty, because a root is cloned in order to edit it.
 #[derive(Default)]
-pub struct IndexSlot(OnceLock<Indexes>);
+pub struct IndexSlot {
+    list: Mutex<IndexList>,
+    /// `false` if `list` is empty, which spares most edits the lock.
+    is_used: AtomicBool,
+}
 
 impl Clone for IndexSlot {
     fn clone(&self) -> Self {
@@ -77,25 +69,45 @@ impl Clone for IndexSlot {
 impl IndexSlot {
     #[inline]
     pub(super) fn is_empty(&self) -> bool {
-        self.0.get().is_none()
+        !self.is_used.load(Ordering::Relaxed)
     }
 
     /// Locks the indexes, for a query that may also update them or add one.
     pub(crate) fn lock(&self) -> MutexGuard<'_, IndexList> {
-        self.0.get_or_init(Indexes::default).lock()
+        self.is_used.store(true, Ordering::Relaxed);
+        self.list.lock().unwrap_or_else(|poisoned| {
+            // A panic may have left an index without a change, so the next search must build it again.
+            let mut list = poisoned.into_inner();
+            list.clear();
+            self.list.clear_poison();
+            list
+        })
     }
 
-    pub(super) fn copy(&self) -> Option<Indexes> {
-        let list = self.0.get()?.lock();
-        let copies = list.iter().map(|index| index.boxed_clone()).collect();
-        Some(Indexes(Box::new(Mutex::new(copies))))
+    pub(super) fn copy(&self) -> Indexes {
+        let mut copies = IndexList::new();
+        for index in self.lock().iter() {
+            copies.push(index.boxed_clone());
+        }
+        Indexes(copies)
     }
 
-    pub(super) fn take(&mut self) -> Option<Indexes> {
-        self.0.take()
+    pub(super) fn take(&mut self) -> Indexes {
+        let list = std::mem::take(self).list;
+        Indexes(list.into_inner().unwrap_or_default())
     }
 
+    #[inline]
     pub(super) fn set(&mut self, indexes: Option<Indexes>) {
-        self.0 = indexes.map_or_else(OnceLock::new, OnceLock::from);
+        if indexes.is_some() || *self.is_used.get_mut() {
+            self.replace(indexes);
+        }
+    }
+
+    fn replace(&mut self, indexes: Option<Indexes>) {
+        *self = indexes.map_or_else(Self::default, |Indexes(list)| Self {
+            list: Mutex::new(list),
+            is_used: AtomicBool::new(true),
+        });
     }
 }

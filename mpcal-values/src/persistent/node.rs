@@ -198,6 +198,7 @@ impl Node {
         }
     }
 
+    #[inline]
     pub(super) fn is_shared(&self) -> bool {
         match self {
             Self::Empty => false,
@@ -297,6 +298,7 @@ impl Node {
     }
 
     /// Adds a child to this branch. Returns the branch's new right sibling if it overflows.
+    #[inline(never)]
     fn insert_child(&mut self, index: usize, child: Self, item_type: &ItemType) -> Option<Self> {
         let Self::Branch { branch, len, .. } = self else {
             unreachable!("only a branch has children")
@@ -412,6 +414,7 @@ impl Node {
         front.concat(middle, item_type).concat(back, item_type)
     }
 
+    #[inline]
     pub(super) fn is_underfull(&self, item_type: &ItemType) -> bool {
         match self {
             Self::Empty | Self::Leaf { .. } => self.len() <= item_type.capacity / 4,
@@ -446,10 +449,14 @@ fn split_if_overfull(children: &mut Children, item_type: &ItemType) -> Option<No
 }
 
 /// Merges the child at `index` with a neighbour if it is underfull. Returns `true` if the children have changed.
+#[inline]
 fn rebalance(children: &mut Children, index: usize, item_type: &ItemType) -> bool {
-    if !children[index].is_underfull(item_type) {
-        return false;
-    }
+    children[index].is_underfull(item_type) && merge(children, index, item_type)
+}
+
+/// Merges the underfull child at `index` with a neighbour. Returns `false` if it may stay as it is.
+#[inline(never)]
+fn merge(children: &mut Children, index: usize, item_type: &ItemType) -> bool {
     if children[index].len() == 0 {
         children.remove(index);
         return true;

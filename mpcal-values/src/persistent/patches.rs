@@ -1,4 +1,4 @@
-//! Deferred edits of a high tree that is shared.
+//! Deferred edits of a tree that is shared.
 //!
 //! A step edits a clone of its state, so that it can be rolled back. Copying the path to a leaf would update the
 //! reference counts of about eighty nodes and items in a tree of a million. Instead, the edit is recorded beside the tree

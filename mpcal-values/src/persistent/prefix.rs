@@ -36,6 +36,26 @@ impl<'k> SortPrefix<'k> {
         }
     }
 
+    /// Returns a cheap hash. Keys that start alike are common, so it covers the end of the bytes.
+    #[inline]
+    pub(super) fn tag(self) -> u64 {
+        match (self, self.bytes().last_chunk()) {
+            (Self::Number(number), _) => (number ^ number >> 64) as u64,
+            (_, Some(last)) => u64::from_le_bytes(*last),
+            (_, None) => self.touch().into(),
+        }
+    }
+
+    /// Returns a byte whose computation loads the summary into the processor's cache.
+    #[inline]
+    pub(crate) fn touch(self) -> u8 {
+        match (self, self.bytes()) {
+            (Self::Number(number), _) => (number ^ number >> 64) as u8,
+            (_, [first, .., last]) => first ^ last,
+            (_, [] | [_]) => 0,
+        }
+    }
+
     /// Returns an integer that never decreases as the key increases, among the keys that share `skipped` bytes.
     #[inline]
     pub(crate) fn abbreviate(self, skipped: usize) -> u128 {
@@ -52,12 +72,18 @@ impl<'k> SortPrefix<'k> {
 #[inline]
 fn first_bytes(bytes: &[u8], skipped: usize) -> u128 {
     let rest = bytes.get(skipped..).unwrap_or_default();
-    let first = rest.first_chunk().copied().unwrap_or_else(|| {
-        let mut padded = [0; 16];
-        padded[..rest.len()].copy_from_slice(rest);
-        padded
-    });
-    u128::from_be_bytes(first)
+    if let Some(first) = rest.first_chunk() {
+        return u128::from_be_bytes(*first);
+    }
+
+    // Copying to a padded array would stall the load that follows, so a short text is read as two overlapping words.
+    let padding = 8 * (16 - rest.len());
+    if let (Some(first), Some(last)) = (rest.first_chunk(), rest.last_chunk()) {
+        let [first, last] = [first, last].map(|word| u128::from(u64::from_be_bytes(*word)));
+        return first << 64 | last << padding;
+    }
+    let packed = rest.iter().fold(0, |all, next| all << 8 | u64::from(*next));
+    u128::from(packed).unbounded_shl(padding as u32)
 }
 
 /// Returns the start of `left` with which `right` starts too, up to [`MAX_SKIPPED`] bytes.
@@ -134,5 +160,23 @@ impl SortPrefixes {
             SortPrefix::Number(_) | SortPrefix::Bytes(_) => whole,
         };
         Ok((abbreviation, abbreviation))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_short_text_is_padded_with_zeros() {
+        let text: Vec<u8> = (0xe0..=0xf3).collect();
+        for len in 0..=text.len() {
+            for skipped in 0..=len + 1 {
+                let mut padded: Vec<u8> = text[..len].iter().copied().skip(skipped).collect();
+                padded.resize(16, 0);
+                let expected = u128::from_be_bytes(padded.try_into().unwrap());
+                assert_eq!(first_bytes(&text[..len], skipped), expected);
+            }
+        }
     }
 }

@@ -4,16 +4,24 @@
 //! two cache misses on each level.
 
 use std::cmp::Ordering;
+use std::hint::black_box;
 use std::ops::Range;
 
 use super::chunk::{Chunk, Item};
+use super::hint::{self, Location, Path};
 use super::list::List;
 use super::node::{Branch, ItemType, Node};
 use super::prefix::SortPrefix;
 use super::tree::Tree;
 
 /// The length from which the keys of a list are unlikely to be in the processor's caches.
-const MIN_UNCACHED_LEN: usize = 1 << 14;
+pub(crate) const MIN_UNCACHED_LEN: usize = 1 << 14;
+
+/// The size of a cache line in bytes.
+const CACHE_LINE: usize = 64;
+
+/// The length in bytes of the longest string that has no allocation of its own.
+const MAX_INLINE_LEN: usize = 23;
 
 /// An item of a sorted list.
 pub(crate) trait Key: Item + Ord {
@@ -47,8 +55,8 @@ impl<K: Key> Sorted<K> {
 
     /// Returns `Ok` with the position of `key`, or `Err` with the position at which it belongs.
     pub(crate) fn search(&self, key: &K) -> Result<usize, usize> {
-        let (leaf, start) = self.leaf_for(key);
-        let in_base = match binary_search(leaf.items(), |other: &K| other.cmp(key)) {
+        let (Location { start, .. }, in_leaf) = self.search_base(key);
+        let in_base = match in_leaf {
             Ok(offset) => Ok(start + offset),
             Err(offset) => Err(start + offset),
         };
@@ -69,8 +77,8 @@ impl<K: Key> Sorted<K> {
             return entry.items().first();
         }
 
-        let (leaf, start) = self.leaf_for(key);
-        let offset = binary_search(leaf.items(), |other: &K| other.cmp(key)).ok()?;
+        let (Location { leaf, start }, in_leaf) = self.search_base(key);
+        let offset = in_leaf.ok()?;
         if patched.is_some_and(|tree| tree.replaces(start + offset)) {
             return None;
         }
@@ -79,11 +87,12 @@ impl<K: Key> Sorted<K> {
 
     /// Returns the number of keys that satisfy `test`. They must precede all others, even keys that were just removed.
     pub(crate) fn partition_point(&self, test: &dyn Fn(&K) -> bool) -> usize {
-        let (leaf, start) = descend(
-            self.0.tree.base(),
-            SortPrefix::Unknown,
-            &|separators, tied| count_leading(&separators.items()[tied], test),
-        );
+        super::visits::record(1);
+        let root = self.0.tree.base();
+        let (Location { leaf, start }, _) =
+            descend(root, SortPrefix::Unknown, &|separators, tied| {
+                count_leading(&separators.items()[tied], test)
+            });
         let in_base = start + count_leading(leaf.items(), test);
 
         let Tree::Patched(tree) = &self.0.tree else {
@@ -94,37 +103,44 @@ impl<K: Key> Sorted<K> {
         count
     }
 
-    /// Returns the leaf of the unpatched tree in which `key` belongs, and its position.
-    #[inline]
-    fn leaf_for(&self, key: &K) -> (&Node, usize) {
-        if let Tree::Plain(leaf @ Node::Leaf { .. }) = &self.0.tree {
-            super::visits::record(1);
-            return (leaf, 0);
+    /// Searches the unpatched tree. Returns the leaf in which `key` belongs, and the result of a search of that leaf.
+    fn search_base(&self, key: &K) -> (Location<'_>, Result<usize, usize>) {
+        super::visits::record(1);
+        let search = |keys: &[(K, ())]| binary_search(keys, |other| other.cmp(key));
+
+        let root = self.0.tree.base();
+        if root.height() == 0 {
+            return (
+                Location {
+                    leaf: root,
+                    start: 0,
+                },
+                search(root.items()),
+            );
         }
 
         let prefix = key.prefix();
-        let (leaf, start) =
-            descend(
-                self.0.tree.base(),
-                prefix,
-                &|separators, tied| match binary_search(&separators.items()[tied], |other: &K| {
-                    other.cmp(key)
-                }) {
-                    Ok(index) => index + 1,
-                    Err(index) => index,
-                },
-            );
-
-        // A binary search would wait for one cache miss after another. These reads overlap.
-        let is_indirect = prefix.bytes().len() > size_of::<K>();
-        if is_indirect && self.0.len() >= MIN_UNCACHED_LEN {
-            for (other, ()) in leaf.items::<(K, ())>() {
-                if let Some(last) = other.prefix().bytes().last() {
-                    std::hint::black_box(*last);
-                }
+        let tag = prefix.tag();
+        if let Some((location, offset)) = hint::recall(root, tag) {
+            if let Some(found) = confirm(location.leaf.items(), offset, key) {
+                return (location, found);
             }
         }
-        (leaf, start)
+
+        let (location, path) = descend(root, prefix, &|separators, tied| match search(
+            &separators.items()[tied],
+        ) {
+            Ok(index) => index + 1,
+            Err(index) => index,
+        });
+        let keys = location.leaf.items();
+        if root.len() >= MIN_UNCACHED_LEN {
+            prefetch(keys, prefix);
+        }
+
+        let found @ (Ok(offset) | Err(offset)) = search(keys);
+        hint::record(root, tag, path, offset);
+        (location, found)
     }
 
     /// Inserts a new key at the position that a search has returned for it.
@@ -169,19 +185,47 @@ pub(super) fn separate<K: Key>(branch: &mut Branch, changed: Range<usize>) {
     prefixes.splice(replaced, inserted, keys.len(), &|at| keys[at].0.prefix());
 }
 
-/// Returns the leaf in which a key belongs, and its position. `count_passed` returns the number of separators in a
-/// range that do not exceed the key.
+/// Returns the result of a search of `keys` for `key`, if one or two comparisons show that it is `offset`.
+///
+/// A key beyond either end of the leaf may belong in another leaf, so it is not confirmed.
+fn confirm<K: Key>(keys: &[(K, ())], offset: usize, key: &K) -> Option<Result<usize, usize>> {
+    match keys.get(offset)?.0.cmp(key) {
+        Ordering::Equal => Some(Ok(offset)),
+        Ordering::Greater if keys[..offset].last()?.0 < *key => Some(Err(offset)),
+        Ordering::Greater | Ordering::Less => None,
+    }
+}
+
+/// Loads keys like the one with `prefix` into the processor's cache. A binary search would wait for one cache miss after
+/// another, but these reads overlap.
+fn prefetch<K: Key>(keys: &[(K, ())], prefix: SortPrefix<'_>) {
+    let is_indirect = prefix.bytes().len() > MAX_INLINE_LEN;
+    let stride = match is_indirect {
+        true => 1,
+        false => CACHE_LINE.div_ceil(size_of::<K>().max(1)),
+    };
+
+    // A plain loop generates less code per type than iterator adapters.
+    let mut at = 0;
+    while at < keys.len() {
+        black_box(keys[at].0.prefix().touch());
+        at += stride;
+    }
+}
+
+/// Returns the leaf in which a key belongs, and its path. `count_passed` returns the number of separators
+/// in a range that do not exceed the key.
 fn descend<'t>(
     root: &'t Node,
     key: SortPrefix<'_>,
     count_passed: &dyn Fn(&Chunk, Range<usize>) -> usize,
-) -> (&'t Node, usize) {
-    super::visits::record(1);
+) -> (Location<'t>, Path) {
     let abbreviation = key.abbreviate(0);
 
     let mut node = root;
-    let mut position = 0;
-    while let Node::Branch { branch, .. } = node {
+    let mut start = 0;
+    let mut path = Path::default();
+    while let Node::Branch { branch, height, .. } = node {
         let children = &branch.children[..];
         let prefixes = &branch.sort_prefixes.abbreviations[..children.len() - 1];
         let mut index = 0;
@@ -203,10 +247,11 @@ fn descend<'t>(
             }
         }
 
-        position += children[..index].iter().map(Node::len).sum::<usize>();
+        start += children[..index].iter().map(Node::len).sum::<usize>();
+        path.add(*height, index);
         node = &children[index];
     }
-    (node, position)
+    (Location { leaf: node, start }, path)
 }
 
 /// Returns the order of a key relative to a partition point.
@@ -239,6 +284,31 @@ fn binary_search<K>(keys: &[(K, ())], compare: impl Fn(&K) -> Ordering) -> Resul
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_repeated_search_sees_the_edits_in_between() {
+        let mut rng = fastrand::Rng::with_seed(1);
+        let mut sorted = Sorted::<i64>::new();
+        let mut keys = Vec::new();
+
+        // Only the watched key is searched, so each search starts from the hint of the previous one.
+        for watched in (0..40).map(|round| 100 * round) {
+            for _ in 0..500 {
+                let key = watched + rng.i64(-150..150);
+                match keys.binary_search(&key) {
+                    Ok(at) => {
+                        sorted.remove(at);
+                        keys.remove(at);
+                    }
+                    Err(at) => {
+                        sorted.insert(at, key);
+                        keys.insert(at, key);
+                    }
+                }
+                assert_eq!(sorted.search(&watched), keys.binary_search(&watched));
+            }
+        }
+    }
 
     #[test]
     fn searches_match_a_sorted_vec_after_random_edits() {

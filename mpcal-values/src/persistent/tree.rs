@@ -16,8 +16,8 @@ use super::iter::Iter;
 use super::node::{locate, Children, ItemType, LeafEdit, Node};
 use super::patches::{Cursor, PatchedTree, Segment};
 
-/// The height from which copying a path costs more than a patch.
-const MIN_PATCHED_HEIGHT: u8 = 3;
+/// The height from which copying a path of a list costs more than a patch.
+const MIN_PATCHED_HEIGHT: u8 = 2;
 
 /// A tree of type-erased items. If its root is a branch, the children are the first leaf, an optional balanced node,
 /// and the last leaf.
@@ -25,6 +25,15 @@ const MIN_PATCHED_HEIGHT: u8 = 3;
 pub(crate) enum Tree {
     Plain(Node),
     Patched(Arc<PatchedTree>),
+}
+
+/// The only difference between two versions of a tree, with its position.
+#[derive(Clone, Copy)]
+pub(crate) enum SingleEdit {
+    Insertion(usize),
+    Removal(usize),
+    /// An edit in place, which never changes a key.
+    Replacement,
 }
 
 impl Tree {
@@ -70,6 +79,23 @@ impl Tree {
         }
     }
 
+    /// Returns the edit that has made this tree from `earlier`, if that is its only patch.
+    pub(crate) fn single_edit(&self, earlier: &Self) -> Option<SingleEdit> {
+        let (Self::Patched(tree), Self::Plain(base)) = (self, earlier) else {
+            return None;
+        };
+        let [patch] = &tree.patches[..] else {
+            return None;
+        };
+
+        let has_base = tree.base.address() == base.address() && tree.base.len() == base.len();
+        has_base.then_some(match (patch.replaces, patch.item.len()) {
+            (false, _) => SingleEdit::Insertion(patch.start),
+            (true, 0) => SingleEdit::Removal(patch.start),
+            (true, _) => SingleEdit::Replacement,
+        })
+    }
+
     /// Returns `true` if a clone shares the tree's root.
     #[inline]
     pub(crate) fn is_shared(&self) -> bool {
@@ -101,10 +127,10 @@ impl Tree {
     }
 
     fn make_plain(&mut self) -> &mut Node {
-        let Self::Patched(tree) = mem::replace(self, Self::EMPTY) else {
+        let Self::Patched(mut tree) = mem::replace(self, Self::EMPTY) else {
             unreachable!("only a patched tree is made plain")
         };
-        let mut tree = Arc::unwrap_or_clone(tree);
+        let tree = Arc::make_mut(&mut tree);
         let item_type = tree.item_type;
         *self = Self::Plain(mem::take(&mut tree.base));
         self.attach(None);
@@ -135,6 +161,7 @@ impl Tree {
     }
 
     /// Returns the slot like [`index_slot`](Self::index_slot), and copies the root if it is shared.
+    #[inline]
     fn index_slot_mut(&mut self) -> Option<&mut IndexSlot> {
         match self {
             Self::Plain(Node::Empty | Node::Leaf { .. }) => None,
@@ -148,12 +175,13 @@ impl Tree {
     pub(crate) fn take_indexes(&mut self) -> Option<Indexes> {
         let slot = self.index_slot().filter(|slot| !slot.is_empty())?;
         if self.is_shared() {
-            return slot.copy();
+            return Some(slot.copy());
         }
-        self.index_slot_mut()?.take()
+        self.index_slot_mut().map(IndexSlot::take)
     }
 
     /// Gives this version a root of its own, with `indexes`.
+    #[inline]
     pub(crate) fn attach(&mut self, indexes: Option<Indexes>) {
         if let Some(slot) = self.index_slot_mut() {
             slot.set(indexes);
@@ -203,8 +231,13 @@ impl Tree {
 
     /// Returns `true` if a patch is cheaper than a direct edit at the position `at`.
     #[inline]
-    fn should_patch(&self, at: usize) -> bool {
+    fn should_patch(&self, at: usize, item_type: &ItemType) -> bool {
         match self {
+            // The delta of a sorted tree skips from patch to patch, so no edit is cheaper as a copy. That of a list needs
+            // the patches applied, and would copy the finger anyway.
+            Self::Plain(root) if item_type.separate.is_some() => {
+                root.height() > 0 && root.is_shared()
+            }
             Self::Plain(root) if root.height() < MIN_PATCHED_HEIGHT => false,
             Self::Plain(root) => {
                 let [first, _, last] = root.pieces() else {
@@ -245,7 +278,7 @@ impl Tree {
         item_type: &'static ItemType,
         indexes: Option<Indexes>,
     ) -> (&mut Node, usize) {
-        if self.should_patch(at) {
+        if self.should_patch(at, item_type) {
             return (self.patched(item_type, indexes).item_mut(at), 0);
         }
 
@@ -282,7 +315,7 @@ impl Tree {
 
     /// Inserts one item at the position `at`. `insert` adds it to a leaf, which may be empty.
     pub(super) fn insert(&mut self, at: usize, item_type: &'static ItemType, insert: LeafEdit<'_>) {
-        if !self.should_patch(at) {
+        if !self.should_patch(at, item_type) {
             return self.edit_path(at, item_type, insert);
         }
 
@@ -293,7 +326,7 @@ impl Tree {
 
     /// Removes the item at the position `at`, which must be within bounds.
     pub(super) fn remove(&mut self, at: usize, item_type: &'static ItemType) {
-        if self.should_patch(at) {
+        if self.should_patch(at, item_type) {
             return self.patched(item_type, None).remove(at);
         }
         self.edit_path(at, item_type, &mut |leaf, offset| {
@@ -303,7 +336,7 @@ impl Tree {
 
     /// Removes an item like [`remove`](Self::remove), but the first one by narrowing its leaf, which a queue shares.
     pub(super) fn remove_from_list(&mut self, at: usize, item_type: &'static ItemType) {
-        if at > 0 || self.should_patch(at) {
+        if at > 0 || self.should_patch(at, item_type) {
             return self.remove(at, item_type);
         }
         self.edit_path(0, item_type, &mut |leaf, _| {
@@ -329,10 +362,17 @@ impl Tree {
         *len += child.len();
 
         if child.len() == 0 || child.height() != old_height {
-            *self = Self::from_pieces(mem::take(&mut branch.children), item_type);
+            self.rebuild_root(item_type);
         } else if index > 0 && offset == 0 {
             branch.update_separators(item_type);
         }
+    }
+
+    /// Restores the fingers of a plain tree after a child of its root has vanished or changed its height.
+    #[cold]
+    fn rebuild_root(&mut self, item_type: &ItemType) {
+        let pieces = mem::take(self.apply_patches()).into_pieces();
+        *self = Self::from_pieces(pieces, item_type);
     }
 
     /// Returns the items in `range`, which must be within bounds.

@@ -246,7 +246,10 @@ impl<K: Data, V: Data> Function<K, V> {
         sink.entries(earlier.is_none());
         let Some(earlier) = earlier else {
             let entries = self.keys.iter().zip(self.values());
-            return entries.for_each(|(key, value)| sink.entry(key, Some(value)));
+            return entries.enumerate().for_each(|(at, (key, value))| {
+                self.prefetch_values(at);
+                sink.entry(key, Some(value));
+            });
         };
 
         self.changed_entries(earlier, |key, value, _| sink.entry(key, value));

@@ -314,6 +314,7 @@ impl<T: Data> PartialEq for Set<T> {
     fn eq(&self, other: &Self) -> bool {
         match (&self.0, &other.0) {
             (Repr::Word(a), Repr::Word(b)) => a == b,
+            (Repr::Sorted(a), Repr::Sorted(b)) if a.list().tree.is_same(&b.list().tree) => true,
             _ => self.len() == other.len() && self.common_prefix(other) == self.len(),
         }
     }

@@ -9,12 +9,15 @@ use super::{dense_from, Function};
 use crate::persistent::derived::{IndexSlot, Indexes, Target};
 use crate::persistent::entries::Entries;
 use crate::persistent::list::List;
-use crate::persistent::sorted::Sorted;
+use crate::persistent::sorted::{Sorted, MIN_UNCACHED_LEN};
 use crate::persistent::tree::Tree;
 use crate::{Data, Schema, Set};
 
 /// The size at which a growing function moves its values into the leaves of its domain.
 const SWITCH_LEN: usize = 128;
+
+/// The number of values whose cache misses overlap in a long loop.
+const PREFETCHED_COUNT: usize = 64;
 
 // Each test of `IS_SUITABLE` saves rustc from compiling the second layout for the types that never have it.
 impl<K: Data, V: Data> Function<K, V> {
@@ -41,6 +44,19 @@ impl<K: Data, V: Data> Function<K, V> {
             return self.keys.sorted().value(key);
         }
         self.value_tree().get(self.search(key).ok()?)
+    }
+
+    /// Loads the next few values into the processor's cache, for a loop over all of them that has reached the position
+    /// `at`. The loop would otherwise wait for the contents of one value after another.
+    pub(super) fn prefetch_values(&self, at: usize) {
+        if !at.is_multiple_of(PREFETCHED_COUNT) || self.len() < MIN_UNCACHED_LEN {
+            return;
+        }
+
+        let end = self.len().min(at + PREFETCHED_COUNT);
+        for value in self.value_tree().range::<V>(at..end) {
+            std::hint::black_box(value.sort_prefix().touch());
+        }
     }
 
     fn value_tree_mut(&mut self) -> &mut Tree {
@@ -72,7 +88,7 @@ impl<K: Data, V: Data> Function<K, V> {
     /// Returns the value at a position that is within bounds.
     pub(super) fn value_mut(&mut self, at: usize) -> &mut V {
         self.track_change(at, true);
-        let indexes = self.indexes_for(Target::Existing(at));
+        let indexes = self.indexes_for(Target::Edited(at));
         self.untracked_value_mut(at, indexes)
     }
 
@@ -86,7 +102,7 @@ impl<K: Data, V: Data> Function<K, V> {
     /// Inserts a new key at the position that a search has returned for it.
     pub(super) fn insert_entry(&mut self, at: usize, key: K, value: V) {
         self.track_change(at, false);
-        let indexes = self.indexes_for(Target::New(&key));
+        let indexes = self.indexes_for(Target::Added(&key, &value));
         if Entries::<K, V>::IS_SUITABLE && self.len() == SWITCH_LEN {
             self.switch_layout();
         }
@@ -104,14 +120,17 @@ impl<K: Data, V: Data> Function<K, V> {
     /// Removes the entry at a position that is within bounds.
     pub(super) fn remove_entry(&mut self, at: usize) {
         self.track_change(at, false);
-        let indexes = self.indexes_for(Target::Existing(at));
+        let indexes = self.indexes_for(Target::Removed(at));
 
         if Entries::<K, V>::IS_SUITABLE && self.values.is_none() {
             Entries::<K, V>::remove(self.keys.tree_mut(), at);
         } else {
             self.keys.remove_at(at);
             self.list_mut().remove(at);
-            self.dense_from = dense_from(&self.keys);
+
+            // A removal between two keys leaves a gap.
+            let is_at_end = at == 0 || at == self.len();
+            self.dense_from = is_at_end.then(|| dense_from(&self.keys)).flatten();
         }
         self.attach(indexes);
     }

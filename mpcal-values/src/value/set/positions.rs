@@ -7,7 +7,7 @@ use super::{bit, Bits, Iter, Repr, Set};
 use crate::persistent::derived::{IndexSlot, Indexes, Target};
 use crate::persistent::sharing::Run;
 use crate::persistent::sorted::{Key, Sorted};
-use crate::persistent::tree::Tree;
+use crate::persistent::tree::{SingleEdit, Tree};
 use crate::{Data, SortPrefix};
 
 /// A part of the comparison of two versions of a set.
@@ -156,7 +156,7 @@ impl<T: Data> Set<T> {
 
     /// Inserts a new element at the position that a search has returned for it.
     pub(crate) fn insert_at(&mut self, at: usize, item: T) {
-        let indexes = self.indexes_for(Target::New(&item));
+        let indexes = self.indexes_for(Target::Added(&item, &()));
         match (&mut self.0, bit(&item)) {
             (Repr::Word(word), Some(bit)) => *word |= bit,
             (Repr::Word(_), None) => {
@@ -173,7 +173,7 @@ impl<T: Data> Set<T> {
     }
 
     pub(crate) fn remove_at(&mut self, at: usize) {
-        let indexes = self.indexes_for(Target::Existing(at));
+        let indexes = self.indexes_for(Target::Removed(at));
         match &mut self.0 {
             Repr::Word(word) => *word &= !select(*word, at..at + 1),
             Repr::Sorted(sorted) => sorted.remove(at),
@@ -220,6 +220,12 @@ impl<T: Data> Set<T> {
 
     /// Compares this set with `earlier` by a merge join, which skips the elements that they share in memory.
     pub(crate) fn compare_with(&self, earlier: &Self, visit: &mut dyn FnMut(Difference<'_, T>)) {
+        if let (Repr::Sorted(new), Repr::Sorted(old)) = (&self.0, &earlier.0) {
+            if let Some(edit) = new.list().tree.single_edit(&old.list().tree) {
+                return self.describe_edit(earlier, edit, visit);
+            }
+        }
+
         let mut old = 0;
         let mut new = 0;
         loop {
@@ -242,6 +248,34 @@ impl<T: Data> Set<T> {
                 }
                 (_, None) => return,
             }
+        }
+    }
+
+    /// Does the work of [`compare_with`](Self::compare_with) for the usual step, whose one edit is known.
+    fn describe_edit(
+        &self,
+        earlier: &Self,
+        edit: SingleEdit,
+        visit: &mut dyn FnMut(Difference<'_, T>),
+    ) {
+        let (at, old, new, changed) = match edit {
+            SingleEdit::Insertion(at) => {
+                let added = self.get(at).map(|element| Difference::Added(element, at));
+                (at, at, at + 1, added)
+            }
+            SingleEdit::Removal(at) => (at, at + 1, at, earlier.get(at).map(Difference::Removed)),
+            SingleEdit::Replacement => (0, 0, 0, None),
+        };
+
+        if at > 0 {
+            visit(Difference::Kept(Run::prefix(at)));
+        }
+        if let Some(changed) = changed {
+            visit(changed);
+        }
+        let len = self.len() - new;
+        if len > 0 {
+            visit(Difference::Kept(Run { old, new, len }));
         }
     }
 }

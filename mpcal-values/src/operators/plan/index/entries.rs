@@ -1,15 +1,18 @@
 //! The contents of an index, and their maintenance.
 //!
-//! An edit hands out a `&mut` to a value, so the new key is not known until later. The index notes the element with its
-//! old key, and catches up after the commit, when its own tree is unshared too, or else at the next search.
+//! The index notes each changed element with its old key, and catches up after the commit, when its own tree is unshared
+//! too, or else at the next search. If the edit hands out a `&mut` to a value, the new key is looked up only then.
 
 use std::any::Any;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::Arc;
 
+use smallvec::SmallVec;
+
 use super::admission::{self, USEFUL_SEARCH_COUNT};
 use super::{Indexable, KeyFunction};
 use crate::persistent::derived::{Index, Target};
+use crate::persistent::entries::Entries;
 use crate::persistent::sorted::{Key, Sorted};
 use crate::{Data, SortPrefix};
 
@@ -42,8 +45,35 @@ impl<K: Data, G: Data, const N: usize> Key for Entry<K, G, N> {
     }
 }
 
+/// Inserts an entry. The leaves of [`Entries`] hold their keys inline, which saves each search a cache miss.
+fn insert<E: Key>(entries: &mut Sorted<E>, at: usize, entry: E) {
+    if Entries::<E, ()>::IS_SUITABLE {
+        Entries::insert(entries.tree_mut(), at, entry, ());
+    } else {
+        entries.insert(at, entry);
+    }
+}
+
+fn remove<E: Key>(entries: &mut Sorted<E>, at: usize) {
+    if Entries::<E, ()>::IS_SUITABLE {
+        Entries::<E, ()>::remove(entries.tree_mut(), at);
+    } else {
+        entries.remove(at);
+    }
+}
+
 /// The result of the key function. `Ok(None)` also stands for an element that is absent.
 type Outcome<G, const N: usize> = Result<Option<(G, [i64; N])>, ()>;
+
+/// A changed element that an index does not reflect yet.
+#[derive(Clone)]
+struct Pending<K, G, const N: usize> {
+    element: K,
+    /// The outcome that the index reflects.
+    old: Outcome<G, N>,
+    /// The current outcome, or `None` if it must be looked up in the collection.
+    new: Option<Outcome<G, N>>,
+}
 
 /// An index of a collection of the type `C`.
 pub(super) struct OrderedIndex<C: Indexable, G, const N: usize> {
@@ -52,10 +82,9 @@ pub(super) struct OrderedIndex<C: Indexable, G, const N: usize> {
     entries: Sorted<Entry<C::Key, G, N>>,
     /// The number of elements for which the key function fails.
     failure_count: usize,
-    /// The changed elements, each with the outcome that `entries` and `failure_count` still reflect.
-    pending: Vec<(C::Key, Outcome<G, N>)>,
-    /// The number of searches in all versions of this index, up to [`USEFUL_SEARCH_COUNT`].
-    search_count: Arc<AtomicU32>,
+    pending: SmallVec<[Pending<C::Key, G, N>; 1]>,
+    /// The number of searches in all versions of this index, or `None` once it has reached [`USEFUL_SEARCH_COUNT`].
+    search_count: Option<Arc<AtomicU32>>,
 }
 
 impl<C: Indexable, G: Data, const N: usize> OrderedIndex<C, G, N> {
@@ -79,7 +108,8 @@ impl<C: Indexable, G: Data, const N: usize> OrderedIndex<C, G, N> {
                 ranks,
                 element: element.clone(),
             };
-            entries.insert(entries.list().len(), entry);
+            let end = entries.list().len();
+            insert(&mut entries, end, entry);
         }
 
         Self {
@@ -87,17 +117,21 @@ impl<C: Indexable, G: Data, const N: usize> OrderedIndex<C, G, N> {
             key,
             entries,
             failure_count,
-            pending: Vec::new(),
-            search_count: Arc::default(),
+            pending: SmallVec::new(),
+            search_count: Some(Arc::default()),
         }
     }
 
     /// Returns the current entries, or `None` if the key function fails for an element.
     pub(super) fn search(&mut self, collection: &C) -> Option<Sorted<Entry<C::Key, G, N>>> {
-        let is_young = self.search_count.load(Ordering::Relaxed) < USEFUL_SEARCH_COUNT;
-        if is_young && self.search_count.fetch_add(1, Ordering::Relaxed) + 1 == USEFUL_SEARCH_COUNT
-        {
-            admission::record_success(self.id);
+        if let Some(search_count) = &self.search_count {
+            let count = search_count.fetch_add(1, Ordering::Relaxed) + 1;
+            if count == USEFUL_SEARCH_COUNT {
+                admission::record_success(self.id);
+            }
+            if count >= USEFUL_SEARCH_COUNT {
+                self.search_count = None;
+            }
         }
 
         self.apply_pending(collection);
@@ -110,25 +144,37 @@ impl<C: Indexable, G: Data, const N: usize> OrderedIndex<C, G, N> {
     }
 
     fn apply_pending(&mut self, collection: &C) {
-        while let Some((element, old)) = self.pending.pop() {
-            let new = self.outcome(collection, &element);
+        while let Some(Pending { element, old, new }) = self.pending.pop() {
+            let new = new.unwrap_or_else(|| self.outcome(collection, &element));
             if new == old {
                 continue;
             }
             self.failure_count += usize::from(new.is_err());
             self.failure_count -= usize::from(old.is_err());
 
-            // The old entry is present and the new one is absent, so the search tells which to do.
-            for (group, ranks) in [old, new].into_iter().flatten().flatten() {
+            let mut element = element;
+            if let Ok(Some((group, ranks))) = old {
                 let entry = Entry {
                     group,
                     ranks,
-                    element: element.clone(),
+                    element,
                 };
-                match self.entries.search(&entry) {
-                    Ok(at) => self.entries.remove(at),
-                    Err(at) => self.entries.insert(at, entry),
-                }
+                let at = self.entries.search(&entry);
+                remove(&mut self.entries, at.expect("the index has the old entry"));
+                element = entry.element;
+            }
+            if let Ok(Some((group, ranks))) = new {
+                let entry = Entry {
+                    group,
+                    ranks,
+                    element,
+                };
+                let at = self.entries.search(&entry);
+                insert(
+                    &mut self.entries,
+                    at.expect_err("the new entry is absent"),
+                    entry,
+                );
             }
         }
     }
@@ -138,7 +184,10 @@ impl<C: Indexable, G: Data, const N: usize> Index for OrderedIndex<C, G, N> {
     fn boxed_clone(&self) -> Box<dyn Index> {
         Box::new(Self {
             entries: self.entries.clone(),
-            pending: self.pending.clone(),
+            pending: match self.pending.is_empty() {
+                true => SmallVec::new(),
+                false => self.pending.clone(),
+            },
             search_count: self.search_count.clone(),
             ..*self
         })
@@ -152,21 +201,31 @@ impl<C: Indexable, G: Data, const N: usize> Index for OrderedIndex<C, G, N> {
             self.apply_pending(collection);
         }
 
-        let (element, old) = match target {
-            Target::Existing(at) => {
+        let outcome = |element, value| (self.key)(element, value).map_err(drop);
+        let (element, old, new) = match target {
+            Target::Edited(at) | Target::Removed(at) => {
                 let (element, value) = collection.entry_at(at);
-                (element, (self.key)(element, value).map_err(drop))
+                let new = matches!(target, Target::Removed(_)).then_some(Ok(None));
+                (element, outcome(element, value), new)
             }
-            Target::New(element) => {
-                let element = element.downcast_ref();
-                (
-                    element.expect("a key has the type of its collection"),
-                    Ok(None),
-                )
+            Target::Added(element, value) => {
+                let typed = element.downcast_ref().zip(value.downcast_ref());
+                let (element, value) = typed.expect("an entry has the types of its collection");
+                (element, Ok(None), Some(outcome(element, value)))
             }
         };
-        if self.pending.iter().all(|(noted, _)| noted != element) {
-            self.pending.push((element.clone(), old));
+
+        match self
+            .pending
+            .iter_mut()
+            .find(|noted| noted.element.cmp(element).is_eq())
+        {
+            Some(noted) => noted.new = new,
+            None => self.pending.push(Pending {
+                element: element.clone(),
+                old,
+                new,
+            }),
         }
         true
     }
