@@ -16,6 +16,9 @@ use super::Format;
 /// The maximum nesting depth of a value, so that untrusted input cannot overflow the stack.
 const MAX_DEPTH: usize = 64;
 
+/// The capacity in bytes with which an encoding starts. Growing from zero would reallocate even a short one three times.
+const INITIAL_CAPACITY: usize = 64;
+
 /// An encoding of the Rust values of type `T`, which is either [`Raw`] or [`MessagePack`].
 pub trait Codec<T> {
     /// The marker that is stored with each encoded value.
@@ -147,9 +150,9 @@ impl<T: Serialize + DeserializeOwned> Codec<T> for MessagePack {
     const FORMAT: Format = Format::MessagePack;
 
     fn encode(value: T) -> Result<Bytes, String> {
-        rmp_serde::to_vec_named(&value)
-            .map(Bytes::from)
-            .map_err(|error| error.to_string())
+        let mut encoded = Vec::with_capacity(INITIAL_CAPACITY);
+        rmp_serde::encode::write_named(&mut encoded, &value).map_err(|error| error.to_string())?;
+        Ok(encoded.into())
     }
 
     fn decode(encoded: &Bytes) -> Result<T, String> {
