@@ -11,7 +11,7 @@ use crate::host::{self, handoff};
 use crate::txn::section::Section;
 
 /// The time after which a driver that keeps committing wakes the log's writer thread.
-const MAX_DEFERRAL: Duration = Duration::from_micros(200);
+const MAX_DEFERRAL: Duration = Duration::from_millis(1);
 
 /// The number of commits after a sleep that may defer their record if there is no [`handoff`]. A longer turn has probably
 /// woken a connection, which would be stuck behind an inline fsync.

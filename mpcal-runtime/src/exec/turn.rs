@@ -11,6 +11,9 @@ use tokio::time::Instant;
 
 /// The maximum number of attempts in a turn, committed or blocked.
 const MAX_ATTEMPTS: u32 = 128;
+/// That maximum while the turn's log records wait for a common fsync. Its output cannot leave before the fsync anyway,
+/// and each yield would cost another one. The [deferral](super::deferral) limits the duration of such a turn.
+const MAX_BATCHED_ATTEMPTS: u32 = 512;
 /// The time after which a commit ends a turn that is timed.
 const MAX_DURATION: Duration = Duration::from_micros(600);
 /// The wait after a yield from which the thread counts as overloaded. The next turn may then last as long as the wait.
@@ -70,7 +73,14 @@ impl Turn {
         });
     }
 
-    /// Counts an attempt. Returns `true` if the turn is over.
+    /// Counts an attempt while log records are deferred. Returns `true` if the turn is over.
+    #[inline]
+    pub(super) fn count_batched_attempt(&mut self) -> bool {
+        self.attempt_count += 1;
+        self.attempt_count >= MAX_BATCHED_ATTEMPTS
+    }
+
+    /// Counts any other attempt. Returns `true` if the turn is over.
     #[inline]
     pub(super) fn count_attempt(&mut self, has_committed: bool) -> bool {
         self.attempt_count += 1;
@@ -146,6 +156,17 @@ mod tests {
         let lengths = turn_lengths(LONG_WAIT / 10, 2 * LONG_WAIT).await;
         let sampled = &lengths[SAMPLE_INTERVAL as usize..];
         assert!(sampled.iter().all(|length| *length == 20), "{lengths:?}");
+    }
+
+    #[test]
+    fn a_long_turn_ends_once_its_records_are_no_longer_deferred() {
+        let mut turn = Turn::new(None);
+        assert!((0..MAX_ATTEMPTS).all(|_| !turn.count_batched_attempt()));
+        assert!(turn.count_attempt(true));
+
+        turn.restart();
+        assert!((1..MAX_BATCHED_ATTEMPTS).all(|_| !turn.count_batched_attempt()));
+        assert!(turn.count_batched_attempt());
     }
 
     #[tokio::test(start_paused = true)]
