@@ -91,6 +91,8 @@ struct HandleState<Request: Data, Reply: Data> {
     replies: Backlog<(Value, Reply)>,
     /// `true` if the type of the requests allows the field `requestId`.
     may_have_id: bool,
+    /// `true` if every reply has that field, so that a process need not remember the key of its request.
+    is_paired_by_id: bool,
     next_key: AtomicI64,
     /// The number of dropped replies without a `requestId` that were ambiguous, or followed another reply to their call.
     dropped_count: Arc<AtomicU64>,
@@ -102,12 +104,14 @@ struct HandleState<Request: Data, Reply: Data> {
 
 /// The part of a handle that its resources use, without the type of the other direction.
 trait Pairings: Send + Sync {
-    fn of(&self, process: &Value) -> Pairing;
+    /// Returns the state of `process`, or `None` if its replies do not need one.
+    fn of(&self, process: &Value) -> Option<Pairing>;
 }
 
 impl<Request: Data, Reply: Data> Pairings for HandleState<Request, Reply> {
-    fn of(&self, process: &Value) -> Pairing {
-        self.pairings.of(process)
+    fn of(&self, process: &Value) -> Option<Pairing> {
+        let pairing = self.pairings.of(process);
+        (!self.is_paired_by_id || pairing.is_overlapping()).then_some(pairing)
     }
 }
 
@@ -115,17 +119,17 @@ impl<Request: Data, Reply: Data> Pairings for HandleState<Request, Reply> {
 /// which empties the queue of replies.
 struct PairingCache {
     handle: Arc<dyn Pairings>,
-    cached: Option<(Value, Pairing)>,
+    cached: Option<(Value, Option<Pairing>)>,
 }
 
 impl PairingCache {
-    fn of(&mut self, section: &Section) -> &mut Pairing {
+    fn of(&mut self, section: &Section) -> Option<&mut Pairing> {
         let process = section.process();
         self.cached.take_if(|(known, _)| known != process);
-        &mut self
+        let (_, pairing) = self
             .cached
-            .get_or_insert_with(|| (process.clone(), self.handle.of(process)))
-            .1
+            .get_or_insert_with(|| (process.clone(), self.handle.of(process)));
+        pairing.as_mut()
     }
 }
 
@@ -164,6 +168,7 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
             requests,
             replies,
             may_have_id: may_have_id::<Request>(),
+            is_paired_by_id: Reply::schema().is_some_and(|schema| requires_id(&schema)),
             next_key: AtomicI64::new(first_key),
             dropped_count,
             returns_ambiguity: AtomicBool::new(false),
@@ -329,6 +334,17 @@ fn may_have_id<T: Data>() -> bool {
     T::schema().is_none_or(|schema| allows(&schema))
 }
 
+/// Returns `true` if every value of `schema` is a record with the field `requestId`.
+fn requires_id(schema: &Schema) -> bool {
+    if let Schema::Record(fields, _) = schema {
+        fields.iter().any(|(name, _)| name == ID_FIELD)
+    } else if let Schema::OneOf(variants) = schema {
+        variants.iter().all(requires_id)
+    } else {
+        false
+    }
+}
+
 /// The resource from which an archetype reads the requests of a [`ClientHandle`]. A read waits for a request.
 pub struct RequestQueue<T: Data> {
     queue: Input<(Value, T)>,
@@ -342,7 +358,9 @@ impl<T: Data> MappingMacro for RequestQueue<T> {
 
     fn read(&mut self, section: &mut Section, (): &()) -> StepResult<T> {
         let (key, request) = self.queue.read(section, &())?;
-        self.pairing.of(section).on_request(section, key)?;
+        if let Some(pairing) = self.pairing.of(section) {
+            pairing.on_request(section, key)?;
+        }
         Ok(request)
     }
 
@@ -373,7 +391,10 @@ impl<T: Data> MappingMacro for ReplyQueue<T> {
     }
 
     fn write(&mut self, section: &mut Section, (): &(), reply: T) -> StepResult<()> {
-        let key = self.pairing.of(section).on_reply(section)?;
+        let key = match self.pairing.of(section) {
+            Some(pairing) => pairing.on_reply(section)?,
+            None => NO_KEY,
+        };
         self.queue.write(section, &(), (key, reply))
     }
 

@@ -116,6 +116,10 @@ impl Pairing {
         }
     }
 
+    pub(super) fn is_overlapping(&self) -> bool {
+        self.overlap.is_some()
+    }
+
     /// Records that the process has read the request with `key`.
     pub(super) fn on_request(&mut self, section: &mut Section, key: Value) -> StepResult<()> {
         self.update(section, |state, rule| state.on_request(rule, key))
