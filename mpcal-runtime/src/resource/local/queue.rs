@@ -518,11 +518,13 @@ impl Cell for AnyQueue {
     }
 
     fn commit(&self, staged: &mut QueueStaging) {
-        let changed = staged.has_changes();
+        if !staged.has_changes() {
+            return;
+        }
+
         let length = {
             let mut state = self.state.lock();
-            let marks = std::mem::take(&mut staged.marks);
-            if let Some(store) = self.store.as_ref().filter(|_| changed) {
+            if let Some(store) = &self.store {
                 let watermarks = state.watermarks_after(staged);
                 state.last.extend(watermarks);
                 *state.delivered.entry(staged.sender).or_default() += staged.encoded.len() as u64;
@@ -535,7 +537,7 @@ impl Cell for AnyQueue {
                     state.messages.push_back(QueueEntry {
                         number,
                         encoded: encoded.next().unwrap_or_default(),
-                        marks: marks.clone(),
+                        marks: staged.marks.clone(),
                         ..QueueEntry::new(staged.sender)
                     });
                 }
@@ -545,14 +547,12 @@ impl Cell for AnyQueue {
                 .positions()
                 .filter_map(|position| state.messages[position].origin.as_ref())
             {
-                origin.on_consumed(*number, &marks);
+                origin.on_consumed(*number, &staged.marks);
             }
             state.remove_taken(staged);
             state.messages.len()
         };
-        if changed {
-            self.changed(length);
-        }
+        self.changed(length);
     }
 
     fn clear(&self, staged: &mut QueueStaging) {

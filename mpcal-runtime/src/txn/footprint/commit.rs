@@ -146,6 +146,16 @@ pub(super) fn intend(
     Ok(records)
 }
 
+/// The entries of a commit, by log.
+type Records = SmallVec<[(Wal, SmallVec<[wal::Entry; 4]>); 1]>;
+
+fn add_entry(records: &mut Records, log: Wal, entry: wal::Entry) {
+    match records.iter_mut().find(|(known, _)| known.ptr_eq(&log)) {
+        Some((_, entries)) => entries.push(entry),
+        None => records.push((log, smallvec![entry])),
+    }
+}
+
 /// Appends the critical section's log records and applies its staged changes. The caller must hold all the commit
 /// locks.
 ///
@@ -171,18 +181,19 @@ pub(super) fn apply(
         .for_each(|at| marks.merge(&entries[*at].core().barrier.lock()));
 
     // Each log gets a single record, so that a crash keeps all of the changes in that log or none.
-    let mut records: SmallVec<[(Wal, SmallVec<[wal::Entry; 4]>); 1]> = SmallVec::new();
+    let mut records = Records::new();
     let is_decided = !intended.is_empty();
-    let staged = touched
-        .iter()
-        .filter(|at| !is_decided || entries[**at].decision() == Decision::Elsewhere)
-        .copied();
-    let staged: SmallVec<[usize; 8]> = staged.collect();
-    let journal = staged.into_iter().filter_map(|at| entries[at].journal());
-    for (log, entry) in intended.drain(..).chain(journal) {
-        match records.iter_mut().find(|(known, _)| known.ptr_eq(&log)) {
-            Some((_, entries)) => entries.push(entry),
-            None => records.push((log, smallvec![entry])),
+    if is_decided {
+        for (log, entry) in intended.drain(..) {
+            add_entry(&mut records, log, entry);
+        }
+    }
+    for at in touched {
+        let cell = &mut entries[*at];
+        if !is_decided || cell.decision() == Decision::Elsewhere {
+            if let Some((log, entry)) = cell.journal() {
+                add_entry(&mut records, log, entry);
+            }
         }
     }
 
