@@ -310,6 +310,9 @@ impl Answer {
             (ConnectionReset | UnexpectedEof, None) => {
                 "the connection was closed. The node is stopping or runs release 0.1.4, or another program has the port".into()
             }
+            (UnexpectedEof, Some(_)) => {
+                format!("{error}. A node that is stopping or runs release 0.1.4 also closes the connection")
+            }
             _ => error.to_string(),
         };
         Some(format!("`{name}` at {address}: {explanation}"))

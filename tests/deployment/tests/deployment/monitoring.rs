@@ -261,7 +261,8 @@ async fn a_working_link_outweighs_a_closed_trial_handshake() -> Result<()> {
         .await;
 
     assert_eq!(client.ask("\"acquire\"").await?, "\"granted\"");
-    site.status(&format!("{peer}: connected")).await;
+    let (_, text) = site.status(&format!("{peer}: connected")).await;
+    assert!(text.contains("runs release 0.1.4"), "{text}");
     Ok(())
 }
 
