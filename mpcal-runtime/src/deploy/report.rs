@@ -107,15 +107,6 @@ impl<C> NodeHandle<C> {
     pub async fn report(&self) -> NodeReport {
         self.core.report(Disclosure::Nothing).await
     }
-
-    /// Returns the [report](Self::report) with the shortened values of all variables, which are your users' data.
-    ///
-    /// # Cancel safety
-    /// This method is cancel safe.
-    #[doc(hidden)]
-    pub async fn report_with_variables(&self) -> NodeReport {
-        self.core.report(Disclosure::Variables).await
-    }
 }
 
 impl NodeCore {
