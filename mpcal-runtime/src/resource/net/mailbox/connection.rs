@@ -33,23 +33,21 @@ use super::wire::{self, violation, Frame, PeerInfo, ResumePoint};
 use crate::host::{now, sleep, PeerPosition, Sleep};
 use crate::wal::FlushBarrier;
 
-/// The number of consumed, unacknowledged messages that triggers a write of an acknowledgement alone.
+/// The number of consumed, unacknowledged messages that triggers a write of an acknowledgement alone. It is low, because
+/// the sender's outbox may have a limit in bytes, which the handshake does not announce.
+const ACK_THRESHOLD: u64 = 32;
+
+/// The replacement for [`ACK_THRESHOLD`] on a link whose limit in bytes is known to be large.
 ///
-/// Such a write costs both nodes a system call, and the peer a wake-up. Waiting lets the acknowledgement of a batch of
-/// replies ride on the next requests.
-const ACK_THRESHOLD: u64 = 256;
-
-/// That number once [`ACK_BYTES`] have arrived since the last acknowledgement. An outbox also has a limit in bytes, which
-/// the handshake does not announce.
-const LARGE_ACK_THRESHOLD: u64 = 32;
-
-const ACK_BYTES: usize = 32 << 10;
+/// A write of an acknowledgement costs both nodes a system call, and the peer a wake-up. Waiting lets the acknowledgement
+/// of a batch of replies ride on the next requests.
+const LAZY_ACK_THRESHOLD: u64 = 256;
 
 /// The number of consumed, unacknowledged messages that triggers an acknowledgement if the connection is about to write
 /// other frames anyway.
 ///
 /// It is lower than `ACK_THRESHOLD`, because an acknowledgement that shares a write with other frames is cheap.
-const PIGGYBACK_THRESHOLD: u64 = 8;
+const PIGGYBACK_THRESHOLD: u64 = ACK_THRESHOLD / 4;
 
 /// The longest time that an acknowledgement is delayed so that it can cover more messages.
 pub(super) const ACK_DELAY: Duration = Duration::from_millis(5);
@@ -131,8 +129,8 @@ struct ReceiveHalf {
     ///
     /// The limit is `min(local inbox capacity, peer's outbox capacity) / 4`, but at least 1.
     ack_batch: u64,
-    /// The number of bytes that have arrived since the last acknowledgement.
-    unacked_bytes: usize,
+    /// [`ACK_THRESHOLD`] or [`LAZY_ACK_THRESHOLD`].
+    ack_threshold: u64,
     /// The inboxes with consumed messages that have not been acknowledged yet, as indices into the list of local
     /// inboxes.
     positions: Vec<u32>,
@@ -256,7 +254,12 @@ impl<'n> Connection<'n> {
                 sender: remote.sender(),
             })
         });
-        let incoming = number.map(|number| ReceiveHalf::new(session, number, window, &points));
+        let ack_threshold = match endpoint.has_large_outboxes {
+            true => LAZY_ACK_THRESHOLD,
+            false => ACK_THRESHOLD,
+        };
+        let incoming =
+            number.map(|number| ReceiveHalf::new(session, number, window, ack_threshold, &points));
         let theirs = handshake.resume(points).await?;
         if let Some((peer, _)) = &send_guard {
             if let Some(evidence) = find_unsent(peer, remote, &theirs) {
@@ -360,9 +363,6 @@ impl<'n> Connection<'n> {
 
         if let Some(arrivals) = &mut self.arrivals {
             arrivals.poll(cx)?;
-        }
-        if let Some(incoming) = &mut self.incoming {
-            incoming.unacked_bytes = incoming.unacked_bytes.saturating_add(self.bytes_read);
         }
         for _ in 0..BATCHES_PER_POLL {
             let mut more = false;
@@ -577,12 +577,13 @@ impl ReceiveHalf {
         session: Arc<ReceiverSession>,
         number: u64,
         window: u64,
+        ack_threshold: u64,
         points: &[ResumePoint],
     ) -> Self {
         Self {
             acked: points.iter().map(|point| point.taken).collect(),
             ack_batch: (window / 4).max(1),
-            unacked_bytes: 0,
+            ack_threshold,
             positions: (0..points.len() as u32).collect(),
             session,
             number,
@@ -614,14 +615,11 @@ impl ReceiveHalf {
             return;
         }
         let is_overdue = self.timer_runs && self.timer.is_elapsed();
-        let due = self.ack_batch.min(if !out.is_empty() {
-            PIGGYBACK_THRESHOLD
-        } else if self.unacked_bytes >= ACK_BYTES {
-            LARGE_ACK_THRESHOLD
+        let due = self.ack_batch.min(if out.is_empty() {
+            self.ack_threshold
         } else {
-            ACK_THRESHOLD
+            PIGGYBACK_THRESHOLD
         });
-        let len_before = out.len();
         let mut is_delayed = false;
         let mut blocked = None;
         let Self { session, acked, .. } = self;
@@ -646,10 +644,6 @@ impl ReceiveHalf {
             blocked = barrier.or(blocked.take());
             waits || flushes
         });
-        if out.len() > len_before {
-            self.unacked_bytes = 0;
-        }
-
         if is_delayed && !self.timer_runs {
             self.timer.reset(now() + ACK_DELAY);
             self.timer.wake(cx);

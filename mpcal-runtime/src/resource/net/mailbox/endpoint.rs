@@ -47,6 +47,8 @@ pub(super) struct Endpoint {
     pub(super) process: Option<u64>,
     /// The smallest number of unacknowledged messages at which a sender blocks. Peers acknowledge well before that.
     pub(super) send_limit: usize,
+    /// `true` if the limit in bytes on an outbox is at least that of a generated node, which all its peers have too.
+    pub(super) has_large_outboxes: bool,
     /// The inboxes of the mailboxes that this node hosts. Each is paired with its serialized mailbox index, such as the
     /// `i` in a model's `network[i]`.
     pub(super) inboxes: Vec<(Vec<u8>, Arc<Inbox>)>,

@@ -246,6 +246,7 @@ impl MailboxSettings {
         let send_limit = config
             .outbox_capacity
             .min(self.smallest_bound.unwrap_or(usize::MAX));
+        let has_large_outboxes = options.limits.max_queued >= Some(MAX_MESSAGE);
         config.max_connections = config
             .max_connections
             .max(self.member_count.saturating_mul(2));
@@ -327,6 +328,7 @@ impl MailboxSettings {
                 session: host::unique()?,
                 process,
                 send_limit,
+                has_large_outboxes,
                 inboxes: inboxes.iter().map(receiving_end).collect(),
                 links: Mutex::default(),
                 inflows: Inflows::default(),
