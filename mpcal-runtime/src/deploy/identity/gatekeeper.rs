@@ -382,6 +382,9 @@ impl Gatekeeper {
                 let position = Arc::new(PeerPosition::new(self.advanced.clone()));
                 state.admitted.insert(name.to_owned(), (run, position));
             }
+            if is_addressed {
+                state.admitted[name].1.mark_addressed();
+            }
         });
     }
 

@@ -1,7 +1,7 @@
 //! The hook through which a generated node decides which peers may use the mailboxes on its port.
 
 use std::io;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::Arc;
 
 use tokio::sync::Notify;
@@ -37,6 +37,8 @@ pub(crate) type Admission = io::Result<Option<Arc<PeerPosition>>>;
 /// The highest log position that one run of a peer has reported.
 pub(crate) struct PeerPosition {
     position: AtomicU64,
+    /// `true` if the run has the peer's address. Any other caller may be a copy of the peer.
+    is_addressed: AtomicBool,
     /// The notifier of the task that stores the positions of all peers.
     advanced: Arc<Notify>,
 }
@@ -45,8 +47,17 @@ impl PeerPosition {
     pub(crate) fn new(advanced: Arc<Notify>) -> Self {
         Self {
             position: AtomicU64::new(0),
+            is_addressed: AtomicBool::new(false),
             advanced,
         }
+    }
+
+    pub(crate) fn is_addressed(&self) -> bool {
+        self.is_addressed.load(Ordering::Acquire)
+    }
+
+    pub(crate) fn mark_addressed(&self) {
+        self.is_addressed.store(true, Ordering::Release);
     }
 
     pub(crate) fn get(&self) -> u64 {

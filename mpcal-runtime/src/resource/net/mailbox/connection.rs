@@ -85,6 +85,8 @@ pub(super) struct Connection<'n> {
     outgoing: Option<SendHalf>,
     /// The position of the peer's log, or `None` if the peer has presented no credentials.
     peer_position: Option<Arc<PeerPosition>>,
+    /// `true` if this node believes the peer's evidence that it has lost data.
+    is_credible: bool,
     /// The last position of this node's log that this connection has reported.
     reported_position: u64,
     inflow: Arc<Inflow>,
@@ -261,10 +263,15 @@ impl<'n> Connection<'n> {
         let incoming =
             number.map(|number| ReceiveHalf::new(session, number, window, ack_threshold, &points));
         let theirs = handshake.resume(points).await?;
+
+        // A caller without the peer's address may be a copy of the peer, which must not stop this node.
+        let is_credible = handshake.role == ConnectionRole::Connects
+            || peer_position
+                .as_ref()
+                .is_some_and(|known| known.is_addressed());
         if let Some((peer, _)) = &send_guard {
             if let Some(evidence) = find_unsent(peer, remote, &theirs) {
-                // An unverified caller may be a copy of the receiver, which must not stop this node.
-                if handshake.role == ConnectionRole::Connects || peer_position.is_some() {
+                if is_credible {
                     endpoint.report_old_copy(evidence.clone()).await;
                 }
                 return Err(io::Error::new(io::ErrorKind::ConnectionRefused, evidence));
@@ -312,6 +319,7 @@ impl<'n> Connection<'n> {
             incoming,
             outgoing,
             peer_position,
+            is_credible,
             reported_position: 0,
             inflow: endpoint.inflows.register(remote.mailboxes.clone()),
             heartbeat_timer: sleep(endpoint.config.heartbeat),
@@ -499,14 +507,20 @@ impl<'n> Connection<'n> {
 
     /// Stops this node, whose log lacks a message that it has `acknowledged`. Returns the error that ends the connection.
     fn on_gap(&self, arrived: u64, acknowledged: u64) -> io::Error {
+        let is_durable = self.endpoint.incarnations.is_some();
+        if !is_durable || self.incoming.is_none() || arrived >= acknowledged {
+            return violation(format!(
+                "peer reported a gap from message {arrived} to {acknowledged}, which this link cannot have"
+            ));
+        }
+
         let evidence = format!(
             "a peer has seen it acknowledge message {acknowledged} of a durable link, but its log ends at message \
              {arrived}"
         );
 
-        // An unverified caller may be a copy of the sender, which must not stop this node.
         let gate = self.endpoint.versions.gate.as_ref();
-        if let Some(gate) = gate.filter(|_| self.peer_position.is_some()) {
+        if let Some(gate) = gate.filter(|_| self.is_credible) {
             gate.report_old_copy(evidence.clone());
         }
         io::Error::new(io::ErrorKind::ConnectionRefused, evidence)
