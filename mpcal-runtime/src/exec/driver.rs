@@ -249,13 +249,8 @@ impl<A: Archetype> Driver<A> {
 
     /// Counts an attempt, and yields to other tasks if that ends the turn.
     async fn maybe_yield(&mut self, has_committed: bool) {
-        let is_over = if self.stepper.section.deferred_notify().is_pending() {
-            self.turn.count_batched_attempt()
-        } else {
-            self.turn.count_attempt(has_committed)
-        };
-
-        if is_over {
+        let is_batched = self.stepper.section.deferred_notify().is_pending();
+        if self.turn.count_attempt(has_committed, is_batched) {
             self.meter.publish();
             self.stepper.section.deferred_notify().notify();
             handoff::return_to_tokio();

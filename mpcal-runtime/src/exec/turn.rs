@@ -11,11 +11,13 @@ use tokio::time::Instant;
 
 /// The maximum number of attempts in a turn, committed or blocked.
 const MAX_ATTEMPTS: u32 = 128;
-/// That maximum while the turn's log records wait for a common fsync. Its output cannot leave before the fsync anyway,
-/// and each yield would cost another one. The [deferral](super::deferral) limits the duration of such a turn.
+/// The maximum number of attempts while the turn's log records wait for a common fsync. Most of its output cannot leave
+/// before that fsync, and each yield would cost another one.
 const MAX_BATCHED_ATTEMPTS: u32 = 512;
 /// The time after which a commit ends a turn that is timed.
 const MAX_DURATION: Duration = Duration::from_micros(600);
+/// The time by which such a turn is extended while its log records wait for a common fsync.
+const BATCH_EXTENSION: Duration = Duration::from_micros(400);
 /// The wait after a yield from which the thread counts as overloaded. The next turn may then last as long as the wait.
 const LONG_WAIT: Duration = Duration::from_millis(10);
 /// One in this many turns is timed. Reading the clock in every turn would slow down archetypes with fast steps.
@@ -73,27 +75,25 @@ impl Turn {
         });
     }
 
-    /// Counts an attempt while log records are deferred. Returns `true` if the turn is over.
+    /// Counts an attempt. `is_batched` is `true` if log records are deferred. Returns `true` if the turn is over.
     #[inline]
-    pub(super) fn count_batched_attempt(&mut self) -> bool {
-        self.attempt_count += 1;
-        self.attempt_count >= MAX_BATCHED_ATTEMPTS
-    }
+    pub(super) fn count_attempt(&mut self, has_committed: bool, is_batched: bool) -> bool {
+        let (max_attempts, extension) = match is_batched {
+            true => (MAX_BATCHED_ATTEMPTS, BATCH_EXTENSION),
+            false => (MAX_ATTEMPTS, Duration::ZERO),
+        };
 
-    /// Counts any other attempt. Returns `true` if the turn is over.
-    #[inline]
-    pub(super) fn count_attempt(&mut self, has_committed: bool) -> bool {
         self.attempt_count += 1;
         if let (true, Some(deadline), Some(clock)) = (has_committed, self.deadline, self.clock) {
             let now = clock();
             LAST_COMMIT.set(Some(now));
-            if now >= deadline {
+            if now >= deadline + extension {
                 self.overrun_at = Some(now);
                 self.timed_count = TIMED_AFTER_OVERRUN;
                 return true;
             }
         }
-        self.attempt_count >= MAX_ATTEMPTS
+        self.attempt_count >= max_attempts
     }
 }
 
@@ -106,7 +106,7 @@ mod tests {
         turn.restart();
         loop {
             tokio::time::advance(step).await;
-            if turn.count_attempt(true) {
+            if turn.count_attempt(true, false) {
                 return turn.attempt_count;
             }
         }
@@ -161,12 +161,12 @@ mod tests {
     #[test]
     fn a_long_turn_ends_once_its_records_are_no_longer_deferred() {
         let mut turn = Turn::new(None);
-        assert!((0..MAX_ATTEMPTS).all(|_| !turn.count_batched_attempt()));
-        assert!(turn.count_attempt(true));
+        assert!((0..MAX_ATTEMPTS).all(|_| !turn.count_attempt(true, true)));
+        assert!(turn.count_attempt(true, false));
 
         turn.restart();
-        assert!((1..MAX_BATCHED_ATTEMPTS).all(|_| !turn.count_batched_attempt()));
-        assert!(turn.count_batched_attempt());
+        assert!((1..MAX_BATCHED_ATTEMPTS).all(|_| !turn.count_attempt(true, true)));
+        assert!(turn.count_attempt(true, true));
     }
 
     #[tokio::test(start_paused = true)]
