@@ -15,7 +15,7 @@ thread_local! {
 }
 
 /// The indices of the children that lead from a root to a leaf, each at the height of its branch. In a tree with more
-/// levels than fit, the path leads to another leaf.
+/// levels than fit, the path leads to another leaf, which only makes the hint useless.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Path(u64);
 

@@ -233,8 +233,7 @@ impl Tree {
     #[inline]
     fn should_patch(&self, at: usize, item_type: &ItemType) -> bool {
         match self {
-            // The delta of a sorted tree skips from patch to patch, so no edit is cheaper as a copy. That of a list needs
-            // the patches applied, and would copy the finger anyway.
+            // A sorted tree is patched even at its ends. A list is not, because its delta applies the patches to a copy.
             Self::Plain(root) if item_type.separate.is_some() => {
                 root.height() > 0 && root.is_shared()
             }
