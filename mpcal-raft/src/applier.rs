@@ -28,7 +28,7 @@ use self::updates::Updates;
 use crate::error::{Error, Result, DIVERGENCE_CAUSES};
 use crate::group::{Group, Progress};
 use crate::model::{Entry, Machine};
-use crate::parts::applied_file::EntryId;
+use crate::parts::applied_file::{AppliedWriter, EntryId};
 
 pub(crate) struct Applier {
     group: Arc<Group>,
@@ -42,6 +42,7 @@ struct Core {
     group: Arc<Group>,
     backend: Box<dyn Backend>,
     interpreter: Interpreter,
+    applied_writer: AppliedWriter,
     divergence: Option<Arc<str>>,
 }
 
@@ -54,6 +55,7 @@ impl Applier {
             group: group.clone(),
             backend: Box::new(backend),
             interpreter: Interpreter::new(header.version),
+            applied_writer: AppliedWriter::default(),
             divergence: None,
         };
         let applier = Self {
@@ -115,7 +117,7 @@ impl Applier {
             let term = batch.at(batch.len() as i64).map_err(Error::bug)?.term;
             let last = EntryId { term, index };
             if last > recovered {
-                core.group.record_applied(last);
+                core.group.record_applied(&mut core.applied_writer, last);
             }
 
             core.apply(&batch)?;

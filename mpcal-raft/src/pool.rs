@@ -20,6 +20,8 @@ const MAX_LONG_JOBS: usize = 2;
 const MAX_QUICK_CALLS: usize = 4;
 /// The time after which a call no longer counts towards [`MAX_QUICK_CALLS`].
 const SLOW_CALL_TIME: Duration = Duration::from_millis(20);
+/// The limit on the groups whose applied file stays open.
+const MAX_OPEN_FILES: usize = 8;
 /// More permits than a scope can have jobs.
 const SCOPE_PERMITS: u32 = 1 << 24;
 
@@ -28,6 +30,8 @@ pub(crate) struct BlockingPool {
     file_jobs: Arc<Semaphore>,
     long_jobs: Arc<Semaphore>,
     quick_calls: Arc<Semaphore>,
+    /// The permits for files that stay open between jobs.
+    pub(crate) descriptors: Arc<Semaphore>,
     /// The node's scope, followed by the group's if there is one. A running job holds a permit of each.
     scopes: Vec<Arc<Semaphore>>,
 }
@@ -38,6 +42,7 @@ impl BlockingPool {
             file_jobs: Arc::new(Semaphore::new(MAX_FILE_JOBS)),
             long_jobs: Arc::new(Semaphore::new(MAX_LONG_JOBS)),
             quick_calls: Arc::new(Semaphore::new(MAX_QUICK_CALLS)),
+            descriptors: Arc::new(Semaphore::new(MAX_OPEN_FILES)),
             scopes: Vec::new(),
         };
         limits.scoped()

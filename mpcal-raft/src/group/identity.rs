@@ -10,7 +10,7 @@ use mpcal_runtime::value::Str;
 use super::Group;
 use crate::error::{Error, Result};
 use crate::model::{Configuration, Message, DISMISSED, LOST_COMMIT, OLD_COPY, OTHER_DISK};
-use crate::parts::applied_file::{self, EntryId};
+use crate::parts::applied_file::{self, AppliedWriter, EntryId};
 use crate::parts::evidence::{EvidenceFile, Subject};
 use crate::parts::founding::Founding;
 use crate::parts::screen::LocalServer;
@@ -50,9 +50,10 @@ impl Group {
     }
 
     /// Records that `entry` is committed, so that no leader can replace it after a restart. This blocks.
-    pub(crate) fn record_applied(&self, entry: EntryId) {
+    pub(crate) fn record_applied(&self, writer: &mut AppliedWriter, entry: EntryId) {
         let path = storage::applied_path(&self.settings, &self.name);
-        applied_file::store(&path, self.storage.identity.load().disk, entry);
+        let disk = self.storage.identity.load().disk;
+        writer.store(&path, disk, entry, &self.pool.descriptors);
     }
 
     /// Returns the error for the model's `reason` to halt, after storing any evidence of a loss.

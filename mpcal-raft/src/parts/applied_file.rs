@@ -5,8 +5,10 @@
 
 use std::io::{self, Read, Seek, Write};
 use std::path::Path;
+use std::sync::Arc;
 
 use mpcal_runtime::host::{self, Access, DiskFile};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// The term and the index of a log entry. A committed entry is ordered after all entries that it follows or replaces.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -72,16 +74,57 @@ pub(crate) fn load(path: &Path, disk: i64) -> io::Result<Option<EntryId>> {
     Ok(decode(&AppliedFile::read(path)?, disk))
 }
 
-/// Overwrites the file at `path` without keeping it open, for a node with more groups than file descriptors.
-pub(crate) fn store(path: &Path, disk: i64, entry: EntryId) {
+/// The writer of one group's file, on a node that may have more groups than file descriptors.
+///
+/// Opening the file for each entry takes four more system calls, and slows down the log's fsync. The file therefore stays
+/// open if the node can spare a descriptor.
+#[derive(Default)]
+pub(crate) struct AppliedWriter(Option<(Box<dyn DiskFile>, OwnedSemaphorePermit)>);
+
+impl AppliedWriter {
+    /// Overwrites the file at `path`. `descriptors` has a permit for each file that may stay open.
+    pub(crate) fn store(
+        &mut self,
+        path: &Path,
+        disk: i64,
+        entry: EntryId,
+        descriptors: &Arc<Semaphore>,
+    ) {
+        ignore_failure(self.write(path, &encode(entry, disk), descriptors));
+    }
+
+    fn write(
+        &mut self,
+        path: &Path,
+        contents: &[u8],
+        descriptors: &Arc<Semaphore>,
+    ) -> io::Result<()> {
+        // After a failure, the file is closed, so that the next entry opens it again.
+        let (mut file, permit) = match self.0.take() {
+            Some((mut file, permit)) => {
+                file.rewind()?;
+                (file, Some(permit))
+            }
+            None => (
+                open_for_writing(path)?,
+                descriptors.clone().try_acquire_owned().ok(),
+            ),
+        };
+
+        file.write_all(contents)?;
+        self.0 = permit.map(|permit| (file, permit));
+        Ok(())
+    }
+}
+
+fn open_for_writing(path: &Path) -> io::Result<Box<dyn DiskFile>> {
     // Truncation would make some file systems flush the file when it is closed.
-    let opened = match host::disk().open(path, Access::Write) {
+    match host::disk().open(path, Access::Write) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             host::disk().open(path, Access::Create)
         }
         opened => opened,
-    };
-    ignore_failure(opened.and_then(|mut file| file.write_all(&encode(entry, disk))));
+    }
 }
 
 /// An older entry is still a lower bound. A disk that is failing stops the server through the log.
@@ -104,4 +147,31 @@ fn decode(bytes: &[u8], disk: i64) -> Option<EntryId> {
         term: word(1)?,
     };
     (encode(entry, disk) == bytes).then_some(entry)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_files_with_a_permit_stay_open() {
+        let directory = tempfile::tempdir().unwrap();
+        let descriptors = Arc::new(Semaphore::new(1));
+        let mut writers =
+            ["a", "b"].map(|name| (directory.path().join(name), AppliedWriter::default()));
+
+        for index in 1..=3 {
+            for (path, writer) in &mut writers {
+                writer.store(path, 7, EntryId { term: 1, index }, &descriptors);
+                assert_eq!(load(path, 7).unwrap().map(|entry| entry.index), Some(index));
+            }
+        }
+        assert_eq!(
+            writers.each_ref().map(|(_, writer)| writer.0.is_some()),
+            [true, false]
+        );
+
+        drop(writers);
+        assert_eq!(descriptors.available_permits(), 1);
+    }
 }
