@@ -1,7 +1,7 @@
 //! Random steps over stored collections, from the productions in `grammar.txt`.
 //!
 //! The file has the notation of a [`Grammar`], with two more marks. With `?`, the case [may stop](Case::may_stop) a
-//! node. With `'`, it [may skip](Case::may_skip) a failure.
+//! node. With `'` before an operand that has a filter, it [may skip](Case::may_skip) a failure.
 
 use std::sync::LazyLock;
 
@@ -36,6 +36,9 @@ const TARGETS: [(&str, &str); 9] = [
     ("Store", "store"),
 ];
 
+/// The variables that a case can receive as a lazy argument.
+const ARGUMENTS: [&str; 9] = ["k", "j", "s", "t", "f", "g", "q", "pairs", "rows"];
+
 /// The statements of one step, which assigns its result to `out`.
 #[derive(Clone, Debug)]
 pub struct Case {
@@ -58,6 +61,39 @@ fn roots() -> impl Iterator<Item = (&'static str, &'static str)> {
         .filter(|(sort, _)| !BODIES.contains(sort))
 }
 
+/// Returns `true` if `text` starts with an operand in parentheses that contains a filter.
+fn starts_with_filter(text: &str) -> bool {
+    let mut depth = 0;
+    let end = text.find(|c| {
+        depth += i32::from(c == '(') - i32::from(c == ')');
+        depth == 0
+    });
+    let operand = &text[..end.unwrap_or(text.len())];
+
+    let is_filter = |set: &str| set.split(' ').nth(1) == Some("\\in");
+    operand.contains("Above(") || operand.split('{').skip(1).any(is_filter)
+}
+
+/// Moves `expression` into an operator, which receives one of its variables as an argument that can fail.
+fn with_lazy_argument(expression: &str, numbers: &mut RandomSource) -> String {
+    let is_separator = |c: char| !c.is_alphanumeric();
+    let mut variables = ARGUMENTS.to_vec();
+    variables.retain(|name| expression.split(is_separator).any(|word| word == *name));
+    if variables.is_empty() {
+        return expression.to_owned();
+    }
+    let variable = variables[numbers.below(variables.len())];
+
+    let body: String = expression
+        .split_inclusive(is_separator)
+        .map(|piece| match piece.strip_prefix(variable) {
+            Some(rest) if rest.chars().all(is_separator) => format!("lazy{rest}"),
+            _ => piece.to_owned(),
+        })
+        .collect();
+    format!("LET Call(lazy) == {body} IN Call(IF r[1] > 0 THEN {variable} ELSE {variable})")
+}
+
 impl Case {
     /// Returns the number of consecutive seeds that start with different productions.
     #[must_use]
@@ -74,7 +110,8 @@ impl Case {
     /// Generates the case for `seed`.
     ///
     /// Consecutive seeds start with each production in turn. These rounds alternate between the editions. The first two
-    /// of every six have the simplest operands, so that their differences need no shrinking.
+    /// of every six have the simplest operands, so that their differences need no shrinking. Every second six pass a
+    /// variable as a lazy argument.
     #[must_use]
     pub fn new(seed: u64) -> Self {
         let round = seed / Self::round_length();
@@ -83,7 +120,10 @@ impl Case {
 
         let mut numbers = RandomSource::new(seed);
         let depth = (round / 2 % 3) as usize;
-        let expression = Generator::new(&GRAMMAR, &mut numbers).fill(production, depth);
+        let mut expression = Generator::new(&GRAMMAR, &mut numbers).fill(production, depth);
+        if round / 6 % 2 == 1 && sort != "Step" {
+            expression = with_lazy_argument(&expression, &mut numbers);
+        }
 
         let target = TARGETS.iter().find(|(stored, _)| *stored == sort);
         let text = match target.filter(|_| numbers.below(3) > 0) {
@@ -96,7 +136,7 @@ impl Case {
         Self {
             text: text.replace(['?', '\''], ""),
             may_stop: text.contains('?'),
-            may_skip: text.contains('\''),
+            may_skip: text.split('\'').skip(1).any(starts_with_filter),
             edition: 1 + round % 2,
         }
     }
