@@ -173,8 +173,11 @@ impl Planner<'_> {
     /// Returns the set or function whose elements or keys are `set`, if its type can have an index.
     fn indexable<'e>(&self, set: &'e Expr) -> Option<&'e Expr> {
         match builtin(set) {
+            // An index yields the function's own keys, but a domain can have the wider type of the set that receives it.
             Some((Op::Domain, [function])) => {
-                matches!(self.ty(function), Type::Function(..)).then_some(function)
+                let element = self.element_type(set)?;
+                matches!(self.ty(function), Type::Function(key, _) if *key == element)
+                    .then_some(function)
             }
             _ => matches!(self.ty(set), Type::Set(_)).then_some(set),
         }
