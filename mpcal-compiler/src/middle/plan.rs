@@ -75,6 +75,8 @@ pub(crate) fn plan(
     written: &TypedModel,
     may_be_unassigned: &dyn Fn(&Expr) -> bool,
 ) -> Plan {
+    let operators = written.model.operators.iter();
+    let parameters = operators.flat_map(|operator| &operator.parameters);
     let planner = Planner {
         sources,
         written,
@@ -89,6 +91,7 @@ pub(crate) fn plan(
         eager: RefCell::default(),
         fallible: RefCell::default(),
         divergent: RefCell::default(),
+        arguments: RefCell::new(parameters.copied().collect()),
         span: Cell::default(),
         budget: Cell::default(),
         is_in_process: Cell::new(false),
@@ -171,6 +174,8 @@ struct Planner<'m> {
     fallible: RefCell<HashSet<BoundId>>,
     /// Those of them whose use starts a recursion.
     divergent: RefCell<HashSet<BoundId>>,
+    /// The parameters of operators, and the lazy names that use one. Their use can fail for some callers.
+    arguments: RefCell<HashSet<BoundId>>,
     /// The span for new nodes: that of the expression being rewritten.
     span: Cell<Span>,
     /// The rest of the current expression's [`INLINING_BUDGET`].

@@ -18,6 +18,7 @@ use super::output::{EmittedOperator, Report};
 use super::signature::instantiate;
 use super::Emitter;
 use crate::base::operators::{Op, Operator, Runtime};
+use crate::ir::patterns::mentions;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition, Literal, OperatorId};
 use crate::ir::types::{Type, MAX_TUPLE};
 
@@ -335,17 +336,29 @@ impl Emitter<'_> {
             let rust = self.rust_type(&t);
             if d.parameters.is_empty() {
                 let value = self.owned(&d.body, &t, &inner);
-                if value.fails() && !self.strictness.is_strict(d.bound) {
+                let is_strict = self.strictness.is_strict(d.bound);
+                let mut users = definitions[n + 1..].iter().map(|later| &later.body);
+                let is_used = mentions(body, d.bound) || users.any(|user| mentions(user, d.bound));
+
+                if value.fails() && !is_strict {
                     let value = value.closure(&rust!(), &rust);
-                    lets.push(rust!(let #name = rt::lazy(#value);));
+                    lets.push(Some(rust!(let #name = rt::lazy(#value);)));
                     inner.bind(d.bound, &name, ValueCategory::Deferred, t);
+                } else if is_strict && !is_used {
+                    // The plan wants only the failure. A copy that stayed alive would prevent updates in place.
+                    lets.push(value.fails().then(|| rust!(let _ = #value;)));
                 } else {
-                    lets.push(rust!(let #name = #value;));
+                    lets.push(Some(rust!(let #name = #value;)));
                     inner.bind(d.bound, &name, ValueCategory::Place, t);
                     self.allow_moves(d.bound, &definitions[n + 1..], body, &mut inner);
                 }
             } else {
-                lets.push(self.let_closure(&name, d, ValueCategory::Ref, inner.clone()));
+                lets.push(Some(self.let_closure(
+                    &name,
+                    d,
+                    ValueCategory::Ref,
+                    inner.clone(),
+                )));
                 inner.bind(d.bound, &name, ValueCategory::Owned, t);
 
                 let operator = LetOperator {
@@ -360,8 +373,13 @@ impl Emitter<'_> {
         // A closure may call that of an earlier definition, so the last one is generated first.
         for (at, definition) in definitions.iter().enumerate().rev() {
             if let Some(closure) = self.deferring_closure(definition, &inner) {
-                lets.insert(at + 1, closure);
+                lets.insert(at + 1, Some(closure));
             }
+        }
+
+        let lets: Vec<_> = lets.into_iter().flatten().collect();
+        if lets.is_empty() {
+            return Code::owned(body, ty);
         }
         Code::owned(Rust::block(&lets, body), ty)
     }

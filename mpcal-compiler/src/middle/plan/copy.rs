@@ -61,7 +61,12 @@ impl Planner<'_> {
         let copy = self.declare(declaration.name, self.bound_type(name));
         self.model.borrow_mut().bounds[copy.index()] = declaration;
 
-        for names in [&self.eager, &self.fallible, &self.divergent] {
+        for names in [
+            &self.eager,
+            &self.fallible,
+            &self.divergent,
+            &self.arguments,
+        ] {
             let mut names = names.borrow_mut();
             if names.contains(&name) {
                 names.insert(copy);

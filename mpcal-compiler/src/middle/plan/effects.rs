@@ -82,6 +82,12 @@ impl Planner<'_> {
         if definition.parameters.is_empty() {
             return self.note_definition(definition.bound, &definition.body);
         }
+
+        if self.uses_argument(&definition.body) {
+            self.arguments.borrow_mut().insert(definition.bound);
+        }
+        self.arguments.borrow_mut().extend(&definition.parameters);
+
         let callee = Callee {
             parameters: definition.parameters.clone(),
             body: definition.body.clone(),
@@ -94,8 +100,14 @@ impl Planner<'_> {
 
     /// Records whether a use of `name`, which stands for `value`, can fail.
     pub(super) fn note_definition(&self, name: BoundId, value: &Expr) {
-        let is_eager = self.eager.borrow().contains(&name);
-        if !is_eager && !self.is_total(value) {
+        if self.eager.borrow().contains(&name) {
+            return;
+        }
+
+        if self.uses_argument(value) {
+            self.arguments.borrow_mut().insert(name);
+        }
+        if !self.is_total(value) {
             self.fallible.borrow_mut().insert(name);
             if self.may_diverge(value) {
                 self.divergent.borrow_mut().insert(name);
@@ -234,29 +246,21 @@ impl Planner<'_> {
         }
     }
 
-    /// Returns `true` if `e` is pure and cannot fail, apart from comparisons of different kinds of values.
+    /// Returns `true` if `e` is pure and cannot fail, apart from comparisons of different kinds of values and from the
+    /// arguments of the enclosing operator.
     pub(super) fn is_total(&self, e: &Expr) -> bool {
         self.is_total_in(e, &[])
     }
 
-    /// Returns `true` if no expression uses an operator's parameter, whose lazy argument could fail if it were evaluated
-    /// earlier than written.
-    pub(super) fn has_no_parameter(&self, exprs: &[&Expr]) -> bool {
-        let is_parameter = |name| {
-            self.written
-                .model
-                .operators
-                .iter()
-                .any(|operator| operator.parameters.contains(&name))
-                || self
-                    .local_operators
-                    .borrow()
-                    .values()
-                    .any(|operator| operator.parameters.contains(&name))
-        };
-        !exprs
-            .iter()
-            .any(|e| e.any(&mut |e| matches!(e.kind, ExprKind::Bound(name) if is_parameter(name))))
+    /// Returns `true` if `e` uses a parameter of an operator, whose lazy argument can fail.
+    pub(super) fn uses_argument(&self, e: &Expr) -> bool {
+        let arguments = self.arguments.borrow();
+        e.any(&mut |e| matches!(e.kind, ExprKind::Bound(name) | ExprKind::CallBound(name, _) if arguments.contains(&name)))
+    }
+
+    /// Returns `true` if `e` is total for every caller, so that a rewrite may skip it or evaluate it early.
+    pub(super) fn is_infallible(&self, e: &Expr) -> bool {
+        self.is_total(e) && !self.uses_argument(e)
     }
 
     /// Decides [`is_total`](Self::is_total) inside `loops`, each of which is a name with its set.

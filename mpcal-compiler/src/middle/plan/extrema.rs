@@ -159,8 +159,9 @@ impl Planner<'_> {
 
         // The written relation evaluates a later key only for a tie, so the key may be undefined for other elements.
         let mut evaluated = keys.iter().map(|(key, _)| key).chain(&guards);
+        let has_argument = keys.iter().any(|(key, _)| self.uses_argument(key));
         let is_exact = (order.is_strict && guards.is_empty())
-            || evaluated.all(|e| self.is_total_in(e, &[(x, set)]));
+            || (!has_argument && evaluated.all(|e| self.is_total_in(e, &[(x, set)])));
         Some(if is_exact {
             planned
         } else {
@@ -212,7 +213,7 @@ impl Planner<'_> {
         let guard = self.and(guards.iter().copied().cloned().collect());
         let are_keys_total = keys
             .iter()
-            .all(|(key, _)| self.is_total_in(key, &[(x, set)]));
+            .all(|(key, _)| self.is_total_in(key, &[(x, set)]) && !self.uses_argument(key));
         if !are_keys_total || !self.is_total_after_match(&guard, x, set) {
             return None;
         }

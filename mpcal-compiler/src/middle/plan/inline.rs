@@ -346,6 +346,19 @@ impl Planner<'_> {
         Some(self.simplify_let(definitions, body, demand))
     }
 
+    /// Runs `phase` on the body of `definition`. The result of an operator keeps its type, which its calls have too.
+    pub(super) fn rewrite_definition(
+        &self,
+        definition: &mut LetDefinition,
+        phase: fn(&Self, &mut Expr),
+    ) {
+        let ty = self.ty(&definition.body);
+        phase(self, &mut definition.body);
+        if !definition.parameters.is_empty() {
+            definition.body = self.cast(definition.body.clone(), &ty);
+        }
+    }
+
     /// Substitutes the definitions that gain from it, and simplifies the others and `body`.
     pub(super) fn simplify_let(
         &self,
@@ -358,7 +371,7 @@ impl Planner<'_> {
             if !definition.parameters.is_empty() {
                 self.enter_definition(definition);
             }
-            self.simplify(&mut definition.body);
+            self.rewrite_definition(definition, Self::simplify);
             self.enter_definition(definition);
 
             let is_lazy = definition.parameters.is_empty()

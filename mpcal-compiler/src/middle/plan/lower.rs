@@ -26,7 +26,7 @@ impl Planner<'_> {
             ExprKind::Let(definitions, body) => {
                 for definition in definitions {
                     self.enter_definition(definition);
-                    self.lower(&mut definition.body);
+                    self.rewrite_definition(definition, Self::lower);
                     if definition.parameters.is_empty() {
                         self.types.borrow_mut().bounds[definition.bound.index()] =
                             self.ty(&definition.body);
@@ -183,7 +183,7 @@ impl Planner<'_> {
 
         // The set is evaluated even if no element can match. A condition that fails is left to the loop.
         let mut definitions = Vec::new();
-        self.pin(&mut self.copy(set), &mut definitions);
+        self.pin_built(&mut self.copy(set), &mut definitions);
         let may_match = self.or_else(self.and(conditions), self.boolean(true));
         Some(self.branch(may_match, narrowed, self.let_in(definitions, vacuous)))
     }

@@ -66,7 +66,7 @@ impl Planner<'_> {
 
     /// Pins the operands of `set` that can fail. The checker evaluates them all, even if one decides the test.
     pub(super) fn pin_failures(&self, set: &mut Expr, definitions: &mut Vec<LetDefinition>) {
-        if self.is_total(set) {
+        if self.is_infallible(set) {
             return;
         }
         self.expose(set, definitions);

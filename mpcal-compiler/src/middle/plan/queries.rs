@@ -154,14 +154,16 @@ impl Planner<'_> {
 
         // Leading tests that do not depend on the element move out, where they may narrow an enclosing loop.
         let tests = conjuncts(&predicate);
-        let is_outer =
-            |test: &&&Expr| !mentions(test, name) && self.is_total(test) && self.is_cheap(test);
+        let is_outer = |test: &&&Expr| {
+            !mentions(test, name) && self.is_infallible(test) && self.is_cheap(test)
+        };
         let outer_count = tests.iter().take_while(is_outer).count();
-        if quantifier == Quantifier::Exists
-            && outer_count > 0
-            && self.is_total(&base)
-            && self.has_no_parameter(&tests[..outer_count])
-        {
+        if quantifier == Quantifier::Exists && outer_count > 0 && self.is_total(&base) {
+            let mut base = base;
+            if self.uses_argument(&base) {
+                self.pin_built(&mut base, &mut definitions);
+            }
+
             let mut outer: Vec<_> = tests.into_iter().cloned().collect();
             let inner = self.and(outer.split_off(outer_count));
             outer.push(self.plan_quantifier(quantifier, name, base, &inner));
@@ -196,7 +198,7 @@ impl Planner<'_> {
                 .all(|operand| self.element_type(operand).is_some());
             is_typed.then(|| {
                 set.each_child_mut(&mut |operand| {
-                    if !self.is_total(operand) {
+                    if !self.is_infallible(operand) {
                         self.pin(operand, definitions);
                     }
                 });
@@ -230,9 +232,19 @@ impl Planner<'_> {
         if let Some((inner, base, value)) = as_image(set) {
             let is_total =
                 self.element_type(base).is_some() && self.is_total_in(value, &[(inner, base)]);
-            let predicate = self.instantiate(predicate, name, value.clone());
-            return is_total
-                .then(|| self.plan_quantifier(quantifier, inner, base.clone(), &predicate));
+            if !is_total {
+                return None;
+            }
+            let test = self.instantiate(predicate, name, value.clone());
+            let fused = self.plan_quantifier(quantifier, inner, base.clone(), &test);
+            if !self.uses_argument(value) {
+                return Some(fused);
+            }
+
+            // The search may skip the value for which an argument fails. In that case, the image is built.
+            let built = self.quantified(quantifier, name, set.clone(), predicate.clone());
+            let fused = self.after_operands(inner, &[value], fused)?;
+            return Some(self.or_else(fused, self.copy(&built)));
         }
         match builtin(set)? {
             (Op::Union, _) if self.spend(node_count(predicate)) => {

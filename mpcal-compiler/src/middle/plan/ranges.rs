@@ -203,13 +203,9 @@ impl Planner<'_> {
                 continue;
             };
             let value = self.name(free);
-            let may_be_alias =
-                !self.is_in_process.get() && !matches!(self.ty(&value), Type::Set(_));
             let is_value = test.any(&mut |e| is_name(e, free));
-            if is_value && (may_be_alias || !self.has_no_parameter(&[&value])) {
-                let pinned = self.declare("argument", self.ty(&value));
-                self.eager.borrow_mut().insert(pinned);
-                definitions.push(self.definition(pinned, value));
+            if is_value && self.uses_argument(&value) {
+                self.evaluate("argument", value, definitions);
             }
         }
     }

@@ -1,5 +1,6 @@
 //! The classes of set expressions, and the pinning of their operands.
 
+use super::inline::is_infinite;
 use super::terms::{as_filter, as_loop_mut, builtin, children, is_path};
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
@@ -82,23 +83,46 @@ impl Planner<'_> {
         self.is_constant_collection(set) || self.is_cheap(set)
     }
 
-    /// Moves the operands of `set` that can fail or that scan to eager `definitions`.
+    /// Moves the operands of the searched `set` that can fail or that scan to eager `definitions`.
     ///
-    /// A rewrite can then skip or repeat any part of `set`, and still fails wherever building the set would.
+    /// A rewrite can then skip or repeat any part of `set`, and still fails wherever building the set would. The
+    /// exception is the cheap predicate of a filter, which a search tests only on the element in question.
     pub(super) fn pin(&self, set: &mut Expr, definitions: &mut Vec<LetDefinition>) {
+        self.pin_operands(set, &|_| true, definitions);
+    }
+
+    /// Pins a set that the checker builds, and so keeps the failures of its filters too.
+    pub(super) fn pin_built(&self, set: &mut Expr, definitions: &mut Vec<LetDefinition>) {
+        let is_skippable = |filter: &Expr| {
+            as_filter(filter).is_some_and(|(name, base, predicate)| {
+                self.is_total_in(predicate, &[(name, base)]) && !self.uses_argument(predicate)
+            })
+        };
+        self.pin_operands(set, &is_skippable, definitions);
+    }
+
+    /// Pins `set`, but leaves each filter symbolic that `is_skippable` and has a cheap predicate.
+    fn pin_operands(
+        &self,
+        set: &mut Expr,
+        is_skippable: &dyn Fn(&Expr) -> bool,
+        definitions: &mut Vec<LetDefinition>,
+    ) {
         self.expose(set, definitions);
         if is_composite(set) || matches!(Intrinsic::of(set), Some((Intrinsic::Reversed, _))) {
-            return set.each_child_mut(&mut |operand| self.pin(operand, definitions));
+            return set.each_child_mut(&mut |operand| {
+                self.pin_operands(operand, is_skippable, definitions);
+            });
         }
         if self.is_view(set) || matches!(set.kind, ExprKind::Set(_)) {
             return set
                 .each_child_mut(&mut |operand| self.pin_value(operand, "operand", definitions));
         }
 
-        // The checker, too, tests a filter's predicate only on the element in question.
-        if as_filter(set).is_some_and(|(_, _, predicate)| self.is_cheap(predicate)) {
+        let is_cheap = as_filter(set).is_some_and(|(_, _, predicate)| self.is_cheap(predicate));
+        if is_cheap && (is_skippable(set) || set.any(&mut is_infinite)) {
             if let Some(([binding], _)) = as_loop_mut(set) {
-                self.pin(&mut binding.set, definitions);
+                self.pin_operands(&mut binding.set, is_skippable, definitions);
             }
         } else if !is_primitive(set) && !self.is_opaque(set) {
             if let Some(element) = self.element_type(set) {
@@ -115,12 +139,29 @@ impl Planner<'_> {
         text: &str,
         definitions: &mut Vec<LetDefinition>,
     ) {
-        let is_repeatable = is_path(value) || self.is_cheap(value);
-        if (self.may_be_unassigned)(value) || (is_repeatable && self.is_total(value)) {
+        if (self.may_be_unassigned)(value) {
             return;
         }
-        let name = self.declare(text, self.ty(value));
+
+        let is_repeatable = is_path(value) || self.is_cheap(value);
+        if !is_repeatable || !self.is_total(value) {
+            *value = self.evaluate(text, value.clone(), definitions);
+        } else if self.uses_argument(value) {
+            // The value stays in place, where the other rules and the cost analysis recognize it.
+            self.evaluate("argument", self.copy(value), definitions);
+        }
+    }
+
+    /// Adds an eager definition of `value` to `definitions`, and returns a use of it.
+    pub(super) fn evaluate(
+        &self,
+        text: &str,
+        value: Expr,
+        definitions: &mut Vec<LetDefinition>,
+    ) -> Expr {
+        let name = self.declare(text, self.ty(&value));
         self.eager.borrow_mut().insert(name);
-        definitions.push(self.definition(name, std::mem::replace(value, self.name(name))));
+        definitions.push(self.definition(name, value));
+        self.name(name)
     }
 }

@@ -225,7 +225,7 @@ impl Planner<'_> {
         let is_evaluated = match added.map(|added| &added.kind) {
             Some(ExprKind::Set(keys)) => matches!(&keys[..], [only] if is_same(only, point)),
             Some(_) => false,
-            None => self.is_total(point) && self.has_no_parameter(&[point]),
+            None => self.is_infallible(point),
         };
         if !is_evaluated || !self.is_cheap(point) || !self.fits(point, &key_type) {
             return None;
