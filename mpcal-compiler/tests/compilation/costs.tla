@@ -105,6 +105,10 @@ Drain(left) == IF BagCardinality(left) = 0 THEN 0 ELSE 1 + Drain(left (-) SetToB
     split: n := Cardinality(FoldLeft(LAMBDA all, x : UNION {{2 * y, 2 * y + 1} : y \in all}, {0}, q)); \* O(|acc| * |q|) !
     heights: b := \E i \in DOMAIN q : Height([parent |-> q], i) = i; \* O(|q| * calls(Height)) !
     orders: n := Cardinality(SetToSeqs(s)); \* O(|Orders| * |s| * exp(|s|)) !
+    lazyMember: b := LET Has(all) == k \in {0} \cup {e[1] : e \in all} IN Has(pairs); \* O(1)
+    lazyUnion: b := LET Has(all) == \E x \in {0} \cup {e[1] : e \in all} : x = k IN Has(pairs); \* O(1)
+    lazyBase: b := LET Has(all) == \E x \in {e[1] : e \in all} : k > 0 /\ x = k IN Has(pairs); \* O(1)
+    lazyFilter: b := LET Has(low) == \E x \in {y \in s : y > low} \cup {0} : k > 0 /\ x = k IN Has(n); \* O(1)
   }
 
   variables global = {};

@@ -213,7 +213,7 @@ impl Planner<'_> {
         let guard = self.and(guards.iter().copied().cloned().collect());
         let are_keys_total = keys
             .iter()
-            .all(|(key, _)| self.is_total_in(key, &[(x, set)]) && !self.uses_argument(key));
+            .all(|(key, _)| self.is_total_in(key, &[(x, set)]));
         if !are_keys_total || !self.is_total_after_match(&guard, x, set) {
             return None;
         }
@@ -239,7 +239,12 @@ impl Planner<'_> {
             .zip(&components)
             .take_while(follows_order)
             .count();
-        if ordered_count == 0 {
+
+        // If the order decides, the search skips the later keys, and so the failure of an argument in them.
+        let mut later_keys = keys[ordered_count..].iter();
+        let skips_argument =
+            ordered_count == components.len() && later_keys.any(|(key, _)| self.uses_argument(key));
+        if ordered_count == 0 || skips_argument {
             return None;
         }
 

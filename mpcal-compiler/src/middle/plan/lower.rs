@@ -183,7 +183,11 @@ impl Planner<'_> {
 
         // The set is evaluated even if no element can match. A condition that fails is left to the loop.
         let mut definitions = Vec::new();
-        self.pin_built(&mut self.copy(set), &mut definitions);
+        if self.is_total(set) {
+            self.check_arguments(set, &mut definitions);
+        } else {
+            self.pin_built(&mut self.copy(set), &mut definitions);
+        }
         let may_match = self.or_else(self.and(conditions), self.boolean(true));
         Some(self.branch(may_match, narrowed, self.let_in(definitions, vacuous)))
     }

@@ -75,6 +75,7 @@ impl Planner<'_> {
         }
 
         // A filter or a conditional may be infinite, so neither is built.
+        let is_total = self.is_total(set);
         match &mut set.kind {
             ExprKind::Filter(binding, _) => self.pin_failures(&mut binding.set, definitions),
             ExprKind::If(condition, then, otherwise) => {
@@ -87,6 +88,7 @@ impl Planner<'_> {
                 let mut taken = self.branch((**condition).clone(), then, otherwise);
                 self.pin_value(&mut taken, "checked", definitions);
             }
+            _ if is_total => self.check_arguments(set, definitions),
             _ => self.pin(set, definitions),
         }
     }

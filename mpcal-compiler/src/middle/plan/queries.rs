@@ -159,10 +159,7 @@ impl Planner<'_> {
         };
         let outer_count = tests.iter().take_while(is_outer).count();
         if quantifier == Quantifier::Exists && outer_count > 0 && self.is_total(&base) {
-            let mut base = base;
-            if self.uses_argument(&base) {
-                self.pin_built(&mut base, &mut definitions);
-            }
+            self.check_arguments(&base, &mut definitions);
 
             let mut outer: Vec<_> = tests.into_iter().cloned().collect();
             let inner = self.and(outer.split_off(outer_count));
@@ -198,7 +195,9 @@ impl Planner<'_> {
                 .all(|operand| self.element_type(operand).is_some());
             is_typed.then(|| {
                 set.each_child_mut(&mut |operand| {
-                    if !self.is_infallible(operand) {
+                    if self.is_total(operand) {
+                        self.check_arguments(operand, definitions);
+                    } else {
                         self.pin(operand, definitions);
                     }
                 });
@@ -235,16 +234,11 @@ impl Planner<'_> {
             if !is_total {
                 return None;
             }
-            let test = self.instantiate(predicate, name, value.clone());
-            let fused = self.plan_quantifier(quantifier, inner, base.clone(), &test);
-            if !self.uses_argument(value) {
-                return Some(fused);
+            if self.uses_argument(value) {
+                self.check_arguments(set, definitions);
             }
-
-            // The search may skip the value for which an argument fails. In that case, the image is built.
-            let built = self.quantified(quantifier, name, set.clone(), predicate.clone());
-            let fused = self.after_operands(inner, &[value], fused)?;
-            return Some(self.or_else(fused, self.copy(&built)));
+            let predicate = self.instantiate(predicate, name, value.clone());
+            return Some(self.plan_quantifier(quantifier, inner, base.clone(), &predicate));
         }
         match builtin(set)? {
             (Op::Union, _) if self.spend(node_count(predicate)) => {

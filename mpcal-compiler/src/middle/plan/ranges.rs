@@ -4,14 +4,11 @@
 //! followed by limits on the next one, therefore select a contiguous range. The loop keeps its whole predicate, so
 //! a range only has to contain every match.
 
-use std::collections::HashSet;
-
 use super::build::set_of;
 use super::membership::Mismatch;
 use super::terms::{builtin, children, conjuncts, is_name, is_same, mentions, mirrored};
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
-use crate::ir::alpha_rename::free::{free_names, FreeName};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition};
 use crate::ir::types::{Type, MAX_TUPLE};
 
@@ -186,7 +183,7 @@ impl Planner<'_> {
         let mut definitions = Vec::new();
         for test in tests {
             self.pin_invariants(name, test, &mut definitions);
-            self.pin_arguments(name, test, &mut definitions);
+            self.pin_arguments(test, &mut definitions);
         }
         Some(self.let_in(definitions, index))
     }
@@ -194,20 +191,6 @@ impl Planner<'_> {
     /// Returns `true` if the operands of `test` can be evaluated in advance, and then show their failures.
     pub(super) fn can_be_pinned(&self, test: &Expr) -> bool {
         !self.may_diverge(test) && !test.any(&mut |e| (self.may_be_unassigned)(e))
-    }
-
-    /// Pins the names in `test` that may stand for a lazy argument. They count as total, but the argument can fail.
-    fn pin_arguments(&self, name: BoundId, test: &Expr, definitions: &mut Vec<LetDefinition>) {
-        for free in free_names(test, &HashSet::from([name])) {
-            let FreeName::Bound(free) = free else {
-                continue;
-            };
-            let value = self.name(free);
-            let is_value = test.any(&mut |e| is_name(e, free));
-            if is_value && self.uses_argument(&value) {
-                self.evaluate("argument", value, definitions);
-            }
-        }
     }
 
     fn pin_invariants(&self, name: BoundId, e: &Expr, definitions: &mut Vec<LetDefinition>) {

@@ -1,9 +1,12 @@
 //! The classes of set expressions, and the pinning of their operands.
 
+use std::collections::HashSet;
+
 use super::inline::is_infinite;
-use super::terms::{as_filter, as_loop_mut, builtin, children, is_path};
+use super::terms::{as_filter, as_loop_mut, builtin, children, is_name, is_path};
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
+use crate::ir::alpha_rename::free::{free_names, FreeName};
 use crate::ir::production::constants_of;
 use crate::ir::resolved::{Expr, ExprKind, LetDefinition};
 use crate::ir::types::Type;
@@ -152,13 +155,39 @@ impl Planner<'_> {
         }
     }
 
+    /// Keeps the failures of the lazy arguments that the total `set` uses, although a rewrite skips parts of it.
+    ///
+    /// Building the set could cost a scan, so it is built only after an argument has failed, to see if it needs that one.
+    pub(super) fn check_arguments(&self, set: &Expr, definitions: &mut Vec<LetDefinition>) {
+        if !self.uses_argument(set) {
+            return;
+        }
+
+        let [mut arguments, mut operands] = [Vec::new(), Vec::new()];
+        self.pin_arguments(set, &mut arguments);
+        self.pin_built(&mut self.copy(set), &mut operands);
+
+        let [attempt, fallback] =
+            [arguments, operands].map(|pinned| self.let_in(pinned, self.boolean(true)));
+        self.evaluate("checked", self.or_else(attempt, fallback), definitions);
+    }
+
+    /// Evaluates every lazy argument that `e` mentions, even one that `e` would not use.
+    pub(super) fn pin_arguments(&self, e: &Expr, definitions: &mut Vec<LetDefinition>) {
+        for free in free_names(e, &HashSet::new()) {
+            let FreeName::Bound(free) = free else {
+                continue;
+            };
+            let value = self.name(free);
+            let is_value = e.any(&mut |e| is_name(e, free));
+            if is_value && self.uses_argument(&value) {
+                self.evaluate("argument", value, definitions);
+            }
+        }
+    }
+
     /// Adds an eager definition of `value` to `definitions`, and returns a use of it.
-    pub(super) fn evaluate(
-        &self,
-        text: &str,
-        value: Expr,
-        definitions: &mut Vec<LetDefinition>,
-    ) -> Expr {
+    fn evaluate(&self, text: &str, value: Expr, definitions: &mut Vec<LetDefinition>) -> Expr {
         let name = self.declare(text, self.ty(&value));
         self.eager.borrow_mut().insert(name);
         definitions.push(self.definition(name, value));

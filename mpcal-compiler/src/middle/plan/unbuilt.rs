@@ -53,6 +53,7 @@ impl Planner<'_> {
         let mut tests = Vec::new();
         for ((name, set), argument) in parameters.into_iter().zip(arguments) {
             let argument = self.cast(self.copy(&argument), &self.bound_type(name));
+            self.note_definition(name, &argument);
             definitions.push(self.definition(name, argument));
             tests.push(self.test(self.name(name), Op::In, self.copy(set)));
         }
