@@ -23,6 +23,7 @@
 mod build;
 mod coercions;
 mod copy;
+mod divergence;
 mod effects;
 mod extrema;
 mod folds;
@@ -77,7 +78,7 @@ pub(crate) fn plan(
 ) -> Plan {
     let operators = written.model.operators.iter();
     let parameters = operators.flat_map(|operator| &operator.parameters);
-    let planner = Planner {
+    let mut planner = Planner {
         sources,
         written,
         may_be_unassigned,
@@ -90,12 +91,14 @@ pub(crate) fn plan(
         summaries: RefCell::default(),
         eager: RefCell::default(),
         fallible: RefCell::default(),
+        endless: HashSet::new(),
         divergent: RefCell::default(),
         arguments: RefCell::new(parameters.copied().collect()),
         span: Cell::default(),
         budget: Cell::default(),
         is_in_process: Cell::new(false),
     };
+    planner.find_divergence();
 
     for index in 0..written.model.operators.len() {
         let Some(callee) = planner.operator(OperatorId(index as u32)) else {
@@ -172,7 +175,9 @@ struct Planner<'m> {
     eager: RefCell<HashSet<BoundId>>,
     /// The lazy names whose use can fail.
     fallible: RefCell<HashSet<BoundId>>,
-    /// Those of them whose use starts a recursion.
+    /// The recursive operators that may never end.
+    endless: HashSet<OperatorId>,
+    /// The lazy names, parameters and `LET` operators whose use may start such a recursion.
     divergent: RefCell<HashSet<BoundId>>,
     /// The parameters of operators, and the lazy names that use one. Their use can fail for some callers.
     arguments: RefCell<HashSet<BoundId>>,

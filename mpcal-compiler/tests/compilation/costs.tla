@@ -109,6 +109,12 @@ Drain(left) == IF BagCardinality(left) = 0 THEN 0 ELSE 1 + Drain(left (-) SetToB
     lazyUnion: b := LET Has(all) == \E x \in {0} \cup {e[1] : e \in all} : x = k IN Has(pairs); \* O(1)
     lazyBase: b := LET Has(all) == \E x \in {e[1] : e \in all} : k > 0 /\ x = k IN Has(pairs); \* O(1)
     lazyFilter: b := LET Has(low) == \E x \in {y \in s : y > low} \cup {0} : k > 0 /\ x = k IN Has(n); \* O(1)
+    lazyInner: b := LET Has(all) == \E x \in s : x \in {0} \cup all /\ x = k IN Has(copy.items); \* O(1)
+    lazyImage: b := LET Has(all) == \E x \in s : x = k /\ \E y \in {e[1] : e \in all} : x > 0 /\ y = x IN Has(pairs); \* O(1)
+    lazyScan: b := LET Has(all) == k \in {0} \cup all IN Has({x \in s : x % 2 = 0}); \* O(1)
+    recursiveKey: b := \E x \in s : x = Probe(q, k); \* O(calls(Probe))
+    recursiveItem: b := \E e \in pairs : e[1] = k /\ e[2] = Probe(q, k); \* O(calls(Probe))
+    recursiveArgument: s := LET Without(key) == {x \in s : x # key} IN Without(Probe(q, k)); \* O(calls(Probe))
   }
 
   variables global = {};

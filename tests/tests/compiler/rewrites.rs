@@ -5,7 +5,7 @@ use mpcal_tests::fuzz::FuzzOutcome;
 use mpcal_tests::tier::scale;
 
 /// Steps that a rewrite once got wrong.
-const REGRESSIONS: [&str; 7] = [
+const REGRESSIONS: [&str; 17] = [
     r"mixed := {x \in DOMAIN f : x /= j}; out := ToString(mixed)",
     r"out := ToString(\E x \in {y \in t : y = k \/ y = 6 \div j} : k \in DOMAIN f /\ x = f[k])",
     "mixed := LET Values(map) == Range(map) IN Values(f); out := ToString(mixed)",
@@ -13,6 +13,19 @@ const REGRESSIONS: [&str; 7] = [
     "out := ToString(IsRestriction(g, AntiFunction(f)))",
     r"out := ToString(RestrictDomain([x \in DOMAIN f |-> g[x]], LAMBDA x : k \in DOMAIN f /\ x > f[k]))",
     r"out := ToString(LET Has(map) == LET keys == DOMAIN map IN s \subseteq keys IN Has(AntiFunction(f)))",
+    r"out := ToString(LET Has(e) == LET Get(y) == e IN k \in {1} \cup {Get(x) : x \in s} IN Has(Head(q)))",
+    r"out := ToString(LET Has(e) == LET Get(y) == e IN \E x \in s : x /= Get(0) /\ x = k IN Has(Head(q)))",
+    r"out := ToString(LET Has(all) == j > 0 /\ k \in {0} \cup all IN Has(Nat))",
+    r"out := ToString(LET Rank(x, e) == IF x[2] = 1 THEN e ELSE 0
+                          Best(e) == CHOOSE x \in pairs : \A y \in pairs : x[1] > y[1] \/ (x[1] = y[1] /\ Rank(x, e) >= Rank(y, e))
+                      IN pairs = {} \/ Best(Head(q))[2] = 1)",
+    // `Spin(1)` never ends, and none of these steps reaches it.
+    r"out := ToString(LET Has(e) == k \in {0} \cup {IF j % 2 = 0 THEN e ELSE x : x \in s} IN Has(Spin(j % 2)))",
+    r"out := ToString(LET Has(e) == \E x \in s : j % 2 = 0 /\ x = e IN Has(Spin(j % 2)))",
+    r"out := ToString({x \in s : x = Spin(IF s = {} THEN 1 ELSE 0)})",
+    r"out := ToString(\A x \in s : x > 4 => x /= Spin(IF \E y \in s : y > 4 THEN 0 ELSE 1))",
+    r"out := ToString(Skips({x \in s : x > 9}, Spin(1)))",
+    r"out := ToString(CHOOSE x \in {j} : \A y \in {j} : x = y \/ Spin(2 * x + 1) < Spin(2 * y + 1))",
 ];
 
 #[test]

@@ -109,23 +109,8 @@ impl Planner<'_> {
         }
         if !self.is_total(value) {
             self.fallible.borrow_mut().insert(name);
-            if self.may_diverge(value) {
-                self.divergent.borrow_mut().insert(name);
-            }
         }
-    }
-
-    /// Returns `true` if `e` starts a recursion of the user's, which may be endless where the model would not evaluate it.
-    pub(super) fn may_diverge(&self, e: &Expr) -> bool {
-        let model = &self.written.model;
-        reaches(model, e, &|e| match e.kind {
-            ExprKind::Bound(name) => self.divergent.borrow().contains(&name),
-            ExprKind::Call(id, _) => {
-                let definition = &model.operators[id.index()];
-                definition.recursive && !self.is_built_in(definition.body.span)
-            }
-            _ => false,
-        })
+        self.mark_if_divergent(name, value);
     }
 
     /// Returns the summary of the operator that `call` calls, or `None` if it is not a call.
@@ -347,7 +332,13 @@ impl Planner<'_> {
                     Some((Intrinsic::Cast, [value])) => self.holds(&self.ty(e), &self.ty(value)),
                     other => matches!(
                         other,
-                        Some((Intrinsic::Has | Intrinsic::HasFields | Intrinsic::Either, _))
+                        Some((
+                            Intrinsic::Has
+                                | Intrinsic::HasFields
+                                | Intrinsic::Either
+                                | Intrinsic::Try,
+                            _
+                        ))
                     ),
                 },
             },

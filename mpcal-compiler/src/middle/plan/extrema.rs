@@ -123,6 +123,10 @@ impl Planner<'_> {
     fn extremum(&self, e: &Expr) -> Option<Expr> {
         let (x, set, predicate) = as_simple_loop(e)?;
         let (guards, order) = self.minimality(x, set, predicate)?;
+        if order.may_diverge {
+            return None;
+        }
+
         let is_unique = order.on_ties == Some(false);
         let as_integer = |(key, is_descending)| (self.cast(key, &Type::Int), is_descending);
         let keys: Vec<_> = order.keys.into_iter().map(as_integer).collect();
@@ -240,11 +244,9 @@ impl Planner<'_> {
             .take_while(follows_order)
             .count();
 
-        // If the order decides, the search skips the later keys, and so the failure of an argument in them.
+        // The search skips the later keys of most elements, and so the failure of an argument in them.
         let mut later_keys = keys[ordered_count..].iter();
-        let skips_argument =
-            ordered_count == components.len() && later_keys.any(|(key, _)| self.uses_argument(key));
-        if ordered_count == 0 || skips_argument {
+        if ordered_count == 0 || later_keys.any(|(key, _)| self.uses_argument(key)) {
             return None;
         }
 

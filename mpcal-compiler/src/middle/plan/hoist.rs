@@ -5,7 +5,7 @@
 
 use super::sets::is_composite;
 use super::terms::{as_filter, as_loop_mut, builtin, mentions};
-use super::Planner;
+use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
 use crate::ir::alpha_rename::free::bound_by;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition};
@@ -59,6 +59,11 @@ impl Planner<'_> {
             return;
         }
 
+        // A fallback almost never runs, but its scans would if they were moved out.
+        let fallback = match Intrinsic::of(e) {
+            Some((Intrinsic::Try, [_, fallback])) => Some(fallback.id),
+            _ => None,
+        };
         let tested = match builtin(e) {
             Some((Op::In | Op::NotIn | Op::SubsetEq, [_, set])) => Some(set.id),
             _ => None,
@@ -67,7 +72,9 @@ impl Planner<'_> {
         names.extend(bound_by(e));
         e.each_child_mut(&mut |child| {
             let is_tested = is_unbuilt || tested == Some(child.id);
-            self.extract(child, is_tested, names, definitions);
+            if fallback != Some(child.id) {
+                self.extract(child, is_tested, names, definitions);
+            }
         });
         names.truncate(outer_count);
     }

@@ -368,14 +368,17 @@ impl Planner<'_> {
     ) -> Expr {
         let mut position = 0;
         while let Some((definition, later)) = definitions[position..].split_first_mut() {
-            if !definition.parameters.is_empty() {
+            // An operator is inlined as it was written, because its plan evaluates arguments that may be infinite sets.
+            let is_operator = !definition.parameters.is_empty();
+            if is_operator {
                 self.enter_definition(definition);
             }
             self.rewrite_definition(definition, Self::simplify);
-            self.enter_definition(definition);
+            if !is_operator {
+                self.enter_definition(definition);
+            }
 
-            let is_lazy = definition.parameters.is_empty()
-                && !self.eager.borrow().contains(&definition.bound);
+            let is_lazy = !is_operator && !self.eager.borrow().contains(&definition.bound);
             let mut uses = Vec::new();
             if is_lazy
                 && !self.is_small(definition.bound, &definition.body)

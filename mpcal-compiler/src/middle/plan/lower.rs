@@ -59,6 +59,9 @@ impl Planner<'_> {
 
     /// Rewrites `e` as a search. Inside a loop, a set that is built once is better, so these rules follow `hoist`.
     fn search(&self, e: &Expr) -> Option<Expr> {
+        if let Some(guarded) = self.with_evaluated_key(e) {
+            return Some(guarded);
+        }
         if let ExprKind::Choose(..) = e.kind {
             let (name, set, predicate) = as_simple_loop(e)?;
             return self.ordered_extremum(name, set, predicate);

@@ -32,6 +32,8 @@ pub(super) struct Order {
     pub(super) on_ties: Option<bool>,
     /// `true` if the relation evaluates every key of both elements.
     pub(super) is_strict: bool,
+    /// `true` if a key or guard starts a recursion, and the search for a minimum may skip it for some element.
+    pub(super) may_diverge: bool,
 }
 
 enum Formula {
@@ -60,6 +62,18 @@ impl Formula {
 
     fn negated(self) -> Self {
         self.branch(Self::Constant(false), Self::Constant(true))
+    }
+
+    /// Returns the part that is evaluated first.
+    fn head(&self) -> &Self {
+        match self {
+            Self::If(parts) => match parts[0].head() {
+                Self::Constant(true) => parts[1].head(),
+                Self::Constant(false) => parts[2].head(),
+                atom => atom,
+            },
+            _ => self,
+        }
     }
 
     fn holds(&self, row: &Row<'_>) -> bool {
@@ -250,8 +264,17 @@ impl Planner<'_> {
             sorted.push((keys[index].clone(), is_descending));
         }
 
+        // A minimum is compared with every element by its first key, unless the relation exempts the element itself.
+        let certain_keys = usize::from(!parser.compares_identity);
+        let certain_guards = usize::from(matches!(formula.head(), Formula::Guard(0)));
+        let optional_keys = sorted.iter().skip(certain_keys).map(|(key, _)| key);
+        let may_diverge = optional_keys
+            .chain(&guards[certain_guards..])
+            .any(|e| self.may_diverge(e));
+
         Some(Order {
             keys: sorted,
+            may_diverge,
             is_reflexive: holds(&vec![Ordering::Equal; keys.len()], true, 0),
             on_ties: rows.first().map(|row| holds(row, false, 0)),
             is_strict: keys.len() == 1 && !parser.compares_identity,

@@ -92,10 +92,11 @@ impl Planner<'_> {
     }
 
     /// Returns the leading `tests` that may exclude an element, because none before them can fail for just that element.
+    /// Their operands are evaluated in advance, so none may start a recursion.
     fn usable_tests<'e>(&self, name: BoundId, set: &Expr, tests: &[&'e Expr]) -> Vec<&'e Expr> {
         let usable = tests
             .iter()
-            .take_while(|test| self.fails_uniformly(test, name, set));
+            .take_while(|test| self.fails_uniformly(test, name, set) && !self.may_diverge(test));
         usable.copied().collect()
     }
 
@@ -218,6 +219,9 @@ impl Planner<'_> {
         let mut conditions = Vec::new();
         let mut needed_count = 0;
         for test in conjuncts(predicate) {
+            if self.may_diverge(test) {
+                return conditions;
+            }
             if !mentions(test, name) && self.is_cheap(test) {
                 conditions.push(test.clone());
                 continue;

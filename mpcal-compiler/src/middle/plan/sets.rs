@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use super::inline::is_infinite;
-use super::terms::{as_filter, as_loop_mut, builtin, children, is_name, is_path};
+use super::terms::{as_filter, as_loop_mut, builtin, children, is_path};
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
 use crate::ir::alpha_rename::free::{free_names, FreeName};
@@ -164,30 +164,46 @@ impl Planner<'_> {
         }
 
         let [mut arguments, mut operands] = [Vec::new(), Vec::new()];
-        self.pin_arguments(set, &mut arguments);
         self.pin_built(&mut self.copy(set), &mut operands);
+        if self.may_diverge(set) || operands.iter().all(|operand| self.is_cheap(&operand.body)) {
+            return definitions.append(&mut operands);
+        }
 
+        self.pin_arguments(set, &mut arguments);
         let [attempt, fallback] =
             [arguments, operands].map(|pinned| self.let_in(pinned, self.boolean(true)));
         self.evaluate("checked", self.or_else(attempt, fallback), definitions);
     }
 
-    /// Evaluates every lazy argument that `e` mentions, even one that `e` would not use.
+    /// Evaluates every lazy argument that `e` or its `LET` operators mention, even one that `e` would not use.
     pub(super) fn pin_arguments(&self, e: &Expr, definitions: &mut Vec<LetDefinition>) {
-        for free in free_names(e, &HashSet::new()) {
-            let FreeName::Bound(free) = free else {
+        let mut pending = free_names(e, &HashSet::new());
+        let mut seen = HashSet::new();
+        while let Some(free) = pending.pop() {
+            let FreeName::Bound(name) = free else {
                 continue;
             };
-            let value = self.name(free);
-            let is_value = e.any(&mut |e| is_name(e, free));
-            if is_value && self.uses_argument(&value) {
-                self.evaluate("argument", value, definitions);
+            if !self.arguments.borrow().contains(&name) || !seen.insert(name) {
+                continue;
+            }
+
+            let callee = self.local_operators.borrow().get(&name).cloned();
+            if let Some(callee) = callee {
+                let parameters = callee.parameters.iter().copied().collect();
+                pending.extend(free_names(&callee.body, &parameters));
+            } else if self.model.borrow().bound(name).arity == 0 {
+                self.evaluate("argument", self.name(name), definitions);
             }
         }
     }
 
     /// Adds an eager definition of `value` to `definitions`, and returns a use of it.
-    fn evaluate(&self, text: &str, value: Expr, definitions: &mut Vec<LetDefinition>) -> Expr {
+    pub(super) fn evaluate(
+        &self,
+        text: &str,
+        value: Expr,
+        definitions: &mut Vec<LetDefinition>,
+    ) -> Expr {
         let name = self.declare(text, self.ty(&value));
         self.eager.borrow_mut().insert(name);
         definitions.push(self.definition(name, value));

@@ -1,0 +1,188 @@
+//! The analysis of expressions that may never end.
+//!
+//! A plan may evaluate an operand that the model would not reach, and fall back if that fails. No fallback can undo an
+//! endless recursion, so an operand that starts a recursion is evaluated only where the model evaluates it.
+
+use super::build::set_of;
+use super::effects::reaches;
+use super::terms::{as_loop_mut, as_simple_loop, builtin, children, conjuncts, mentions, mirrored};
+use super::{Intrinsic, Planner};
+use crate::base::operators::Op;
+use crate::ir::evaluation::{is_streamed, SetLoop};
+use crate::ir::normal::Step;
+use crate::ir::production;
+use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition, OperatorId};
+use crate::syntax::ast::Quantifier;
+
+impl Planner<'_> {
+    /// Returns `true` if `e` starts a recursion of the user's, which may be endless where the model would not evaluate it.
+    pub(super) fn may_diverge(&self, e: &Expr) -> bool {
+        // A callee's parameters do not count, because another call may have marked them.
+        let uses_divergent = e.any(&mut |e| {
+            matches!(e.kind, ExprKind::Bound(name) | ExprKind::CallBound(name, _) if self.divergent.borrow().contains(&name))
+        });
+        let is_recursion = |e: &Expr| matches!(e.kind, ExprKind::Call(id, _) | ExprKind::OperatorRef(id) if self.endless.contains(&id));
+        uses_divergent
+            || (!self.endless.is_empty() && reaches(&self.written.model, e, &is_recursion))
+    }
+
+    /// Finds the user's recursions other than folds, and the names and parameters that may stand for a call of one.
+    pub(super) fn find_divergence(&mut self) {
+        let written = self.written;
+        let operators = (0..).map(OperatorId).zip(&written.model.operators);
+        self.endless = operators
+            .filter(|(_, operator)| operator.recursive && !self.is_built_in(operator.body.span))
+            .map(|(id, _)| id)
+            .filter(|id| SetLoop::of_operator(&written.model, *id).is_none())
+            .collect();
+        if self.endless.is_empty() {
+            return;
+        }
+
+        let mut steps = Vec::new();
+        let mut roots = Vec::new();
+        for section in written.normal.sections() {
+            section.block.each_step(&mut |step| steps.push(step));
+            section.block.each_expr(&mut |e| roots.push(e));
+        }
+        for mapping in &written.types.mappings {
+            for step in mapping.read.iter().chain(&mapping.write) {
+                step.each(&mut |step| {
+                    steps.push(step);
+                    step.each_expr(&mut |e| roots.push(e));
+                });
+            }
+        }
+
+        // An operator precedes its callers, so the reverse order needs few rounds.
+        let variables = written.model.variables.iter();
+        roots.extend(variables.filter_map(|variable| production::expression(&variable.initial)));
+        let operators = written.model.operators.iter();
+        roots.extend(operators.rev().map(|operator| &operator.body));
+
+        loop {
+            let known_count = self.divergent.borrow().len();
+            for step in &steps {
+                if let Step::Let { bound, value, .. } = step {
+                    self.mark_if_divergent(*bound, value);
+                }
+            }
+            for root in &roots {
+                self.mark_bindings(root, &mut Vec::new());
+            }
+
+            if self.divergent.borrow().len() == known_count {
+                return;
+            }
+        }
+    }
+
+    /// Marks the definitions and parameters that `e` binds to a divergent value. `locals` has the `LET`s in scope.
+    fn mark_bindings<'e>(&self, e: &'e Expr, locals: &mut Vec<&'e LetDefinition>) {
+        let outer_count = locals.len();
+        let parameters: &[BoundId] = match &e.kind {
+            ExprKind::Let(definitions, _) => {
+                for definition in definitions {
+                    self.mark_if_divergent(definition.bound, &definition.body);
+                }
+                locals.extend(definitions);
+                &[]
+            }
+            ExprKind::CallBound(name, _) => {
+                let callee = locals.iter().find(|local| local.bound == *name);
+                callee.map_or(&[], |callee| &callee.parameters)
+            }
+            ExprKind::Call(id, _) => {
+                // A recursion or a community operator may evaluate its arguments at the call.
+                let callee = &self.written.model.operators[id.index()];
+                let is_eager = self.endless.contains(id) || self.is_built_in(callee.body.span);
+                if is_eager {
+                    &[]
+                } else {
+                    &callee.parameters
+                }
+            }
+            _ => &[],
+        };
+
+        for (parameter, argument) in parameters.iter().zip(children(e)) {
+            self.mark_if_divergent(*parameter, argument);
+        }
+        for child in children(e) {
+            self.mark_bindings(child, locals);
+        }
+        locals.truncate(outer_count);
+    }
+
+    pub(super) fn mark_if_divergent(&self, name: BoundId, value: &Expr) {
+        let is_marked = self.divergent.borrow().contains(&name);
+        if !is_marked && self.may_diverge(value) {
+            self.divergent.borrow_mut().insert(name);
+        }
+    }
+
+    /// Evaluates the first divergent operand in the loop `e` once an element is known to reach it, if that allows a
+    /// lookup:
+    ///
+    /// ```text
+    /// \E x \in S : p /\ x = a   ⇒   IF \E x \in S : p THEN LET key == a IN \E x \in S : p /\ x = key ELSE FALSE
+    /// ```
+    pub(super) fn with_evaluated_key(&self, e: &Expr) -> Option<Expr> {
+        let (name, set, predicate) = as_simple_loop(e).filter(|_| !self.endless.is_empty())?;
+        if is_streamed(set) || !self.is_cheap(set) || !self.is_pure(predicate) {
+            return None;
+        }
+
+        // A `CHOOSE` without a match has no value, so it needs no guard.
+        let (is_universal, vacuous) = match e.kind {
+            ExprKind::Quantified(quantifier, ..) => {
+                let is_universal = quantifier == Quantifier::ForAll;
+                (is_universal, Some(self.boolean(is_universal)))
+            }
+            ExprKind::Filter(..) => {
+                let empty = self.node(ExprKind::Set(Vec::new()), set_of(self.bound_type(name)));
+                (false, Some(empty))
+            }
+            ExprKind::Choose(..) => (false, None),
+            _ => return None,
+        };
+
+        let deciding = self.not_if(is_universal, predicate.clone());
+        let mut tests: Vec<_> = conjuncts(&deciding).into_iter().cloned().collect();
+        let position = tests.iter().position(|test| self.may_diverge(test))?;
+        let earlier = self.and(tests[..position].to_vec());
+
+        let mut definitions = Vec::new();
+        let mut evaluate = |operand: &mut Expr| {
+            if !mentions(operand, name) && self.is_cheap(operand) && self.may_diverge(operand) {
+                *operand = self.evaluate("key", operand.clone(), &mut definitions);
+            }
+        };
+        let test = &mut tests[position];
+        match builtin(test) {
+            Some((op, _)) if matches!(op, Op::In | Op::NotIn) || mirrored(op).is_some() => {
+                test.each_child_mut(&mut evaluate);
+            }
+            _ => evaluate(test),
+        }
+
+        let deciding = self.and(tests);
+        let ascending = match Intrinsic::of(set) {
+            Some((Intrinsic::Reversed, [ascending])) => ascending,
+            _ => set,
+        };
+        let is_narrow = |test: &Expr| self.candidates(name, ascending, test).is_some();
+        if definitions.is_empty() || !(is_narrow(&deciding) || is_narrow(&self.not(&deciding))) {
+            return None;
+        }
+
+        let mut search = e.clone();
+        *as_loop_mut(&mut search)?.1 = self.not_if(is_universal, deciding);
+        let search = self.let_in(definitions, search);
+        let Some(vacuous) = vacuous else {
+            return Some(search);
+        };
+        let is_reached = self.quantified(Quantifier::Exists, name, set.clone(), earlier);
+        Some(self.branch(self.copy(&is_reached), search, vacuous))
+    }
+}
