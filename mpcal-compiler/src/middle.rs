@@ -12,6 +12,7 @@
 //!
 //! `environment` adds the environment's steps for the checker and the translations.
 //! `operator_reads` turns the reads of global variables by operators into steps, for `normalize` and `specialize`.
+//! `strictness` finds the lazy names that are always evaluated, for `plan` and the Rust back end.
 //! `blockers` finds the elements of a `with` that the runtime may skip.
 //! `recorded` is a separate pass over the normal form that prepares a model for trace validation with TLC.
 
@@ -29,3 +30,4 @@ pub(crate) mod operator_reads;
 pub(crate) mod plan;
 pub mod recorded;
 pub(crate) mod specialize;
+pub(crate) mod strictness;

@@ -87,7 +87,6 @@ use std::mem;
 use proc_macro2::TokenStream;
 use quote::quote;
 
-use self::analysis::strictness::{self, Strictness};
 use self::analysis::{opaque_sets, options, undeployed_process};
 use self::interface::Interface;
 use self::output::{Output, Report};
@@ -101,6 +100,7 @@ use crate::ir::types::{Record, Type};
 use crate::middle::cost::{self, LabelCost};
 use crate::middle::infer::{TypedModel, Types};
 use crate::middle::plan::{self, Plan};
+use crate::middle::strictness::{self, Strictness};
 
 pub use attributes::RustAttributes;
 pub(crate) use deployment::summary::ParameterUse;

@@ -93,6 +93,7 @@ pub(crate) fn plan(
         fallible: RefCell::default(),
         endless: HashSet::new(),
         divergent: RefCell::default(),
+        strict: RefCell::default(),
         arguments: RefCell::new(parameters.copied().collect()),
         span: Cell::default(),
         budget: Cell::default(),
@@ -179,6 +180,8 @@ struct Planner<'m> {
     endless: HashSet<OperatorId>,
     /// The lazy names, parameters and `LET` operators whose use may start such a recursion.
     divergent: RefCell<HashSet<BoundId>>,
+    /// The lazy names that the model always evaluates. They are never divergent.
+    strict: RefCell<HashSet<BoundId>>,
     /// The parameters of operators, and the lazy names that use one. Their use can fail for some callers.
     arguments: RefCell<HashSet<BoundId>>,
     /// The span for new nodes: that of the expression being rewritten.

@@ -5,7 +5,7 @@ use mpcal_tests::fuzz::FuzzOutcome;
 use mpcal_tests::tier::scale;
 
 /// Steps that a rewrite once got wrong.
-const REGRESSIONS: [&str; 17] = [
+const REGRESSIONS: [&str; 19] = [
     r"mixed := {x \in DOMAIN f : x /= j}; out := ToString(mixed)",
     r"out := ToString(\E x \in {y \in t : y = k \/ y = 6 \div j} : k \in DOMAIN f /\ x = f[k])",
     "mixed := LET Values(map) == Range(map) IN Values(f); out := ToString(mixed)",
@@ -19,6 +19,8 @@ const REGRESSIONS: [&str; 17] = [
     r"out := ToString(LET Rank(x, e) == IF x[2] = 1 THEN e ELSE 0
                           Best(e) == CHOOSE x \in pairs : \A y \in pairs : x[1] > y[1] \/ (x[1] = y[1] /\ Rank(x, e) >= Rank(y, e))
                       IN pairs = {} \/ Best(Head(q))[2] = 1)",
+    r"out := ToString(\E x \in s : x \in Count(j, 0)..1000000000)",
+    r"out := ToString(Max({Count(j, 0) : x \in {y \in s : y > k}}))",
     // `Spin(1)` never ends, and none of these steps reaches it.
     r"out := ToString(LET Has(e) == k \in {0} \cup {IF j % 2 = 0 THEN e ELSE x : x \in s} IN Has(Spin(j % 2)))",
     r"out := ToString(LET Has(e) == \E x \in s : j % 2 = 0 /\ x = e IN Has(Spin(j % 2)))",

@@ -6,6 +6,5 @@ pub(super) mod definite_assignment;
 pub(super) mod last_use;
 pub(super) mod opaque_sets;
 pub(super) mod options;
-pub(super) mod strictness;
 pub(super) mod undeployed_process;
 pub(super) mod uses;

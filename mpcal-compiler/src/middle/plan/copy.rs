@@ -65,6 +65,7 @@ impl Planner<'_> {
             &self.eager,
             &self.fallible,
             &self.divergent,
+            &self.strict,
             &self.arguments,
         ] {
             let mut names = names.borrow_mut();

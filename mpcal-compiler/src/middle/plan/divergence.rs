@@ -3,15 +3,17 @@
 //! A plan may evaluate an operand that the model would not reach, and fall back if that fails. No fallback can undo an
 //! endless recursion, so an operand that starts a recursion is evaluated only where the model evaluates it.
 
+use std::cell::RefCell;
+
 use super::build::set_of;
 use super::effects::reaches;
 use super::terms::{as_loop_mut, as_simple_loop, builtin, children, conjuncts, mentions, mirrored};
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
-use crate::ir::evaluation::{is_streamed, SetLoop};
-use crate::ir::normal::Step;
-use crate::ir::production;
+use crate::ir::evaluation::SetLoop;
+use crate::ir::normal::{End, Step};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition, OperatorId};
+use crate::middle::strictness::{self, code_of, Strictness};
 use crate::syntax::ast::Quantifier;
 
 impl Planner<'_> {
@@ -39,33 +41,36 @@ impl Planner<'_> {
             return;
         }
 
-        let mut steps = Vec::new();
-        let mut roots = Vec::new();
+        let strictness = strictness::of_written(written, false);
+        let names = (0..written.model.bounds.len() as u32).map(BoundId);
+        self.strict = RefCell::new(names.filter(|name| strictness.is_strict(*name)).collect());
+
+        let mut definitions = Vec::new();
         for section in written.normal.sections() {
-            section.block.each_step(&mut |step| steps.push(step));
-            section.block.each_expr(&mut |e| roots.push(e));
+            section.block.each(&mut |block| {
+                self.find_definitions(
+                    &block.steps,
+                    Some(&block.end),
+                    &strictness,
+                    &mut definitions,
+                );
+            });
         }
         for mapping in &written.types.mappings {
-            for step in mapping.read.iter().chain(&mapping.write) {
-                step.each(&mut |step| {
-                    steps.push(step);
-                    step.each_expr(&mut |e| roots.push(e));
-                });
+            for steps in [&mapping.read, &mapping.write] {
+                self.find_definitions(steps, None, &strictness, &mut definitions);
             }
         }
 
         // An operator precedes its callers, so the reverse order needs few rounds.
-        let variables = written.model.variables.iter();
-        roots.extend(variables.filter_map(|variable| production::expression(&variable.initial)));
+        let mut roots = code_of(&written.model, &written.normal, &written.types);
         let operators = written.model.operators.iter();
         roots.extend(operators.rev().map(|operator| &operator.body));
 
         loop {
             let known_count = self.divergent.borrow().len();
-            for step in &steps {
-                if let Step::Let { bound, value, .. } = step {
-                    self.mark_if_divergent(*bound, value);
-                }
+            for (name, value) in &definitions {
+                self.mark_if_divergent(*name, value);
             }
             for root in &roots {
                 self.mark_bindings(root, &mut Vec::new());
@@ -73,6 +78,27 @@ impl Planner<'_> {
 
             if self.divergent.borrow().len() == known_count {
                 return;
+            }
+        }
+    }
+
+    /// Adds the names that a `with` in `steps` defines to `found`, with their values, and records the strict ones.
+    fn find_definitions<'s>(
+        &self,
+        steps: &'s [Step],
+        end: Option<&End>,
+        strictness: &Strictness,
+        found: &mut Vec<(BoundId, &'s Expr)>,
+    ) {
+        for (position, step) in steps.iter().enumerate() {
+            if let Step::Let { bound, value, .. } = step {
+                found.push((*bound, value));
+                if strictness.is_used_before_blocking(*bound, &steps[position + 1..], end) {
+                    self.strict.borrow_mut().insert(*bound);
+                }
+            }
+            for branch in step.inner() {
+                self.find_definitions(branch, None, strictness, found);
             }
         }
     }
@@ -115,21 +141,22 @@ impl Planner<'_> {
     }
 
     pub(super) fn mark_if_divergent(&self, name: BoundId, value: &Expr) {
-        let is_marked = self.divergent.borrow().contains(&name);
-        if !is_marked && self.may_diverge(value) {
+        let is_decided =
+            self.divergent.borrow().contains(&name) || self.strict.borrow().contains(&name);
+        if !is_decided && self.may_diverge(value) {
             self.divergent.borrow_mut().insert(name);
         }
     }
 
-    /// Evaluates the first divergent operand in the loop `e` once an element is known to reach it, if that allows a
-    /// lookup:
+    /// Evaluates the first divergent operand in the loop `e` once an element is known to reach it, so that a lookup or
+    /// an index can use it:
     ///
     /// ```text
     /// \E x \in S : p /\ x = a   ⇒   IF \E x \in S : p THEN LET key == a IN \E x \in S : p /\ x = key ELSE FALSE
     /// ```
     pub(super) fn with_evaluated_key(&self, e: &Expr) -> Option<Expr> {
         let (name, set, predicate) = as_simple_loop(e).filter(|_| !self.endless.is_empty())?;
-        if is_streamed(set) || !self.is_cheap(set) || !self.is_pure(predicate) {
+        if !self.is_cheap(set) || !self.is_pure(predicate) {
             return None;
         }
 
@@ -153,36 +180,39 @@ impl Planner<'_> {
         let earlier = self.and(tests[..position].to_vec());
 
         let mut definitions = Vec::new();
-        let mut evaluate = |operand: &mut Expr| {
-            if !mentions(operand, name) && self.is_cheap(operand) && self.may_diverge(operand) {
-                *operand = self.evaluate("key", operand.clone(), &mut definitions);
-            }
-        };
-        let test = &mut tests[position];
-        match builtin(test) {
-            Some((op, _)) if matches!(op, Op::In | Op::NotIn) || mirrored(op).is_some() => {
-                test.each_child_mut(&mut evaluate);
-            }
-            _ => evaluate(test),
-        }
-
-        let deciding = self.and(tests);
-        let ascending = match Intrinsic::of(set) {
-            Some((Intrinsic::Reversed, [ascending])) => ascending,
-            _ => set,
-        };
-        let is_narrow = |test: &Expr| self.candidates(name, ascending, test).is_some();
-        if definitions.is_empty() || !(is_narrow(&deciding) || is_narrow(&self.not(&deciding))) {
+        self.evaluate_operands(name, &mut tests[position], &mut definitions);
+        if definitions.is_empty() {
             return None;
         }
 
         let mut search = e.clone();
-        *as_loop_mut(&mut search)?.1 = self.not_if(is_universal, deciding);
+        *as_loop_mut(&mut search)?.1 = self.not_if(is_universal, self.and(tests));
         let search = self.let_in(definitions, search);
         let Some(vacuous) = vacuous else {
             return Some(search);
         };
-        let is_reached = self.quantified(Quantifier::Exists, name, set.clone(), earlier);
+        let is_reached = self.plan_quantifier(Quantifier::Exists, name, set.clone(), &earlier);
         Some(self.branch(self.copy(&is_reached), search, vacuous))
+    }
+
+    /// Moves the divergent parts of `e` that do not depend on `name`, and that `e` always evaluates, to `definitions`.
+    fn evaluate_operands(&self, name: BoundId, e: &mut Expr, definitions: &mut Vec<LetDefinition>) {
+        if !self.may_diverge(e) {
+            return;
+        }
+
+        // A range or a domain is not built, because it may be huge.
+        let is_comparison = builtin(e)
+            .is_some_and(|(op, _)| matches!(op, Op::In | Op::NotIn) || mirrored(op).is_some());
+        if is_comparison || self.is_view(e) {
+            return e
+                .each_child_mut(&mut |operand| self.evaluate_operands(name, operand, definitions));
+        }
+
+        let is_value =
+            !self.is_planned(e) && !matches!(Intrinsic::of(e), Some((Intrinsic::Least, _)));
+        if is_value && !mentions(e, name) && self.is_cheap(e) {
+            *e = self.evaluate("key", e.clone(), definitions);
+        }
     }
 }

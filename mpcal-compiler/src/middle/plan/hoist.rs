@@ -49,8 +49,12 @@ impl Planner<'_> {
         let is_unbuilt =
             is_tested && (is_composite(e) || as_filter(e).is_some() || self.is_opaque(e));
         let is_value = !is_unbuilt && !matches!(e.kind, ExprKind::OperatorRef(_));
+        let fallback = match Intrinsic::of(e) {
+            Some((Intrinsic::Try, [_, fallback])) => Some(fallback.id),
+            _ => None,
+        };
         if is_value
-            && self.is_scan(e)
+            && (self.is_scan(e) || (fallback.is_some() && !self.is_cheap(e)))
             && !names.iter().any(|name| mentions(e, *name))
             && self.is_pure(e)
         {
@@ -59,11 +63,6 @@ impl Planner<'_> {
             return;
         }
 
-        // A fallback almost never runs, but its scans would if they were moved out.
-        let fallback = match Intrinsic::of(e) {
-            Some((Intrinsic::Try, [_, fallback])) => Some(fallback.id),
-            _ => None,
-        };
         let tested = match builtin(e) {
             Some((Op::In | Op::NotIn | Op::SubsetEq, [_, set])) => Some(set.id),
             _ => None,
@@ -72,6 +71,8 @@ impl Planner<'_> {
         names.extend(bound_by(e));
         e.each_child_mut(&mut |child| {
             let is_tested = is_unbuilt || tested == Some(child.id);
+
+            // A fallback almost never runs, but its scans would if they were moved out.
             if fallback != Some(child.id) {
                 self.extract(child, is_tested, names, definitions);
             }

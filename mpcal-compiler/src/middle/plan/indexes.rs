@@ -119,7 +119,7 @@ impl Planner<'_> {
 
         let collection = self.indexable(set).filter(|it| roots.is_stored(self, it))?;
         let is_repeatable =
-            node_count(e) <= MAX_LOOP_NODES && self.is_pure(e) && !self.may_diverge(e);
+            node_count(e) <= MAX_LOOP_NODES && self.is_pure(e) && !self.may_diverge(predicate);
         if !is_repeatable || self.element_type(set)? != self.bound_type(name) {
             return None;
         }

@@ -359,6 +359,23 @@ impl Planner<'_> {
         }
     }
 
+    /// Simplifies a `LET` operator, and brings it into scope.
+    ///
+    /// A call has the cost of the simplified body. It inlines the written one, because the simplified body may evaluate
+    /// an argument that is an infinite set.
+    fn simplify_operator(&self, definition: &mut LetDefinition) {
+        let written = definition.clone();
+        self.enter_definition(&written);
+        self.rewrite_definition(definition, Self::simplify);
+
+        self.enter_definition(definition);
+        self.summary(&self.node(
+            ExprKind::CallBound(definition.bound, Vec::new()),
+            Type::Value,
+        ));
+        self.enter_definition(&written);
+    }
+
     /// Substitutes the definitions that gain from it, and simplifies the others and `body`.
     pub(super) fn simplify_let(
         &self,
@@ -368,13 +385,11 @@ impl Planner<'_> {
     ) -> Expr {
         let mut position = 0;
         while let Some((definition, later)) = definitions[position..].split_first_mut() {
-            // An operator is inlined as it was written, because its plan evaluates arguments that may be infinite sets.
             let is_operator = !definition.parameters.is_empty();
             if is_operator {
-                self.enter_definition(definition);
-            }
-            self.rewrite_definition(definition, Self::simplify);
-            if !is_operator {
+                self.simplify_operator(definition);
+            } else {
+                self.rewrite_definition(definition, Self::simplify);
                 self.enter_definition(definition);
             }
 

@@ -95,7 +95,9 @@ impl Planner<'_> {
         let mut inlined = predicate.clone();
         self.inline_tests(&mut inlined, name);
 
-        let is_narrow = |test: &Expr| self.candidates(name, set, test).is_some();
+        // A divergent key yields a range only in the last phase.
+        let is_narrow =
+            |test: &Expr| self.candidates(name, set, test).is_some() || self.may_diverge(test);
         if self.budget.get() < budget && (is_narrow(&inlined) || is_narrow(&self.not(&inlined))) {
             return inlined;
         }
@@ -204,6 +206,14 @@ impl Planner<'_> {
                 set
             })
         };
+
+        let is_emptiness_test =
+            quantifier == Quantifier::Exists && matches!(predicate.kind, ExprKind::Bool(true));
+        if is_emptiness_test && matches!(set.kind, ExprKind::RecordSet(_)) {
+            let records = pinned()?;
+            let fields = children(&records).into_iter().cloned();
+            return Some(self.and(fields.map(|field| self.is_inhabited(field)).collect()));
+        }
 
         // Nested loops visit a product in its own order.
         if let Some((Op::Product, _)) = builtin(set) {

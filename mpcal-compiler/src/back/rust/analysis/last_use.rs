@@ -12,7 +12,6 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::strictness::Strictness;
 use super::uses::match_key_removal;
 use crate::base::operators::Op;
 use crate::base::symbol::Symbol;
@@ -22,6 +21,7 @@ use crate::ir::resolved::{
 use crate::ir::types::Type;
 use crate::middle::infer::Types;
 use crate::middle::plan::terms::children;
+use crate::middle::strictness::Strictness;
 
 /// The last uses of one bound name.
 #[derive(Default)]

@@ -5,13 +5,13 @@
 
 use std::collections::BTreeSet;
 
-use super::uses::code_of;
 use crate::base::edition::Edition;
 use crate::ir::normal::Normal;
 use crate::ir::production;
 use crate::ir::resolved::{ExprKind, Model};
 use crate::ir::types::{Record, Tag, Type, MAX_DEPTH};
 use crate::middle::infer::Types;
+use crate::middle::strictness::code_of;
 
 /// Returns the indices in `types.enums` of the types that are an `Option`.
 pub(crate) fn find(model: &Model, normal: &Normal, types: &Types) -> BTreeSet<usize> {

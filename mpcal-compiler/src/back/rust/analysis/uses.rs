@@ -6,26 +6,9 @@
 use std::collections::HashSet;
 
 use crate::base::operators::Op;
-use crate::ir::normal::{End, Normal, Step};
-use crate::ir::production;
+use crate::ir::normal::{End, Step};
 use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, Model, OperatorId, VariableId};
-use crate::middle::infer::Types;
 use crate::middle::plan::terms::is_name;
-
-/// Returns the outermost expressions of all initial values, critical sections and uses of mapping macros.
-pub(super) fn code_of<'m>(model: &'m Model, normal: &'m Normal, types: &'m Types) -> Vec<&'m Expr> {
-    let initials = model.variables.iter().map(|variable| &variable.initial);
-    let mut all: Vec<_> = initials.filter_map(production::expression).collect();
-
-    for section in normal.sections() {
-        section.block.each_expr(&mut |e| all.push(e));
-    }
-    for usage in &types.mappings {
-        all.extend(expressions(&usage.read, None));
-        all.extend(expressions(&usage.write, None));
-    }
-    all
-}
 
 /// Returns the outermost expressions of `steps` and `end`, including those of their branches, in source order.
 fn expressions<'e>(steps: &'e [Step], end: Option<&'e End>) -> Vec<&'e Expr> {

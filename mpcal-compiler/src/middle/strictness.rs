@@ -7,14 +7,13 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::uses::code_of;
 use crate::base::operators::Op;
-use crate::ir::normal::{End, Step};
+use crate::ir::normal::{End, Normal, Step};
 use crate::ir::production;
 use crate::ir::resolved::{
     Argument, BoundId, Expr, ExprKind, LetDefinition, Model, OperatorId, VariableId,
 };
-use crate::middle::infer::TypedModel;
+use crate::middle::infer::{TypedModel, Types};
 use crate::middle::plan::{Intrinsic, Plan};
 use crate::middle::specialize::plain_parameters;
 
@@ -48,6 +47,22 @@ pub(crate) fn of_plan(plan: &Plan, written: &TypedModel) -> Strictness {
     // The deployment evaluates indices of the written model.
     let roots = [roots(&plan.typed), roots(written)].concat();
     analyze(&plan.typed.model, roots, &plan.eager, false)
+}
+
+/// Returns the outermost expressions of all initial values, critical sections and uses of mapping macros.
+pub(crate) fn code_of<'m>(model: &'m Model, normal: &'m Normal, types: &'m Types) -> Vec<&'m Expr> {
+    let initials = model.variables.iter().map(|variable| &variable.initial);
+    let mut all: Vec<_> = initials.filter_map(production::expression).collect();
+
+    for section in normal.sections() {
+        section.block.each_expr(&mut |e| all.push(e));
+    }
+    for usage in &types.mappings {
+        for step in usage.read.iter().chain(&usage.write) {
+            step.each(&mut |step| step.each_expr(&mut |e| all.push(e)));
+        }
+    }
+    all
 }
 
 /// Returns the outermost expressions that the back end may translate, apart from the definitions of operators.
