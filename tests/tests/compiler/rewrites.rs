@@ -5,7 +5,7 @@ use mpcal_tests::fuzz::FuzzOutcome;
 use mpcal_tests::tier::scale;
 
 /// Steps that a rewrite once got wrong.
-const REGRESSIONS: [&str; 19] = [
+const REGRESSIONS: [&str; 25] = [
     r"mixed := {x \in DOMAIN f : x /= j}; out := ToString(mixed)",
     r"out := ToString(\E x \in {y \in t : y = k \/ y = 6 \div j} : k \in DOMAIN f /\ x = f[k])",
     "mixed := LET Values(map) == Range(map) IN Values(f); out := ToString(mixed)",
@@ -21,6 +21,12 @@ const REGRESSIONS: [&str; 19] = [
                       IN pairs = {} \/ Best(Head(q))[2] = 1)",
     r"out := ToString(\E x \in s : x \in Count(j, 0)..1000000000)",
     r"out := ToString(Max({Count(j, 0) : x \in {y \in s : y > k}}))",
+    r"out := ToString(s \subseteq {x \in t : x = Total(q, j)})",
+    r"out := ToString(LET all == {x \in t : x = Total(q, j)} IN s \subseteq all)",
+    r"out := ToString(LET All(n) == {x \in t : x = Total(q, n)} IN s \subseteq All(j))",
+    r"out := ToString(s \subseteq (IF k > 0 THEN {x \in t : x = Total(q, j)} ELSE t))",
+    r"out := ToString(k \in {x \in t : x = Total(q, j)} /\ Has({x \in t : x = Total(q, j)}, k))",
+    r"out := ToString(LET part == IF k > 0 THEN Nil ELSE t IN [a : s, c : part] = {} \/ s \X part = {})",
     // `Spin(1)` never ends, and none of these steps reaches it.
     r"out := ToString(LET Has(e) == k \in {0} \cup {IF j % 2 = 0 THEN e ELSE x : x \in s} IN Has(Spin(j % 2)))",
     r"out := ToString(LET Has(e) == \E x \in s : j % 2 = 0 /\ x = e IN Has(Spin(j % 2)))",

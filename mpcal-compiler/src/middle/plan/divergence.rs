@@ -7,7 +7,9 @@ use std::cell::RefCell;
 
 use super::build::set_of;
 use super::effects::reaches;
-use super::terms::{as_loop_mut, as_simple_loop, builtin, children, conjuncts, mentions, mirrored};
+use super::terms::{
+    as_filter, as_loop_mut, as_simple_loop, builtin, children, conjuncts, mentions, mirrored,
+};
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
 use crate::ir::evaluation::SetLoop;
@@ -155,13 +157,20 @@ impl Planner<'_> {
     /// \E x \in S : p /\ x = a   ⇒   IF \E x \in S : p THEN LET key == a IN \E x \in S : p /\ x = key ELSE FALSE
     /// ```
     pub(super) fn with_evaluated_key(&self, e: &Expr) -> Option<Expr> {
-        let (name, set, predicate) = as_simple_loop(e).filter(|_| !self.endless.is_empty())?;
+        let counted = match builtin(e) {
+            Some((Op::Cardinality, [filter])) if as_filter(filter).is_some() => Some(filter),
+            _ => None,
+        };
+        let searched = counted.unwrap_or(e);
+        let (name, set, predicate) =
+            as_simple_loop(searched).filter(|_| !self.endless.is_empty())?;
         if !self.is_cheap(set) || !self.is_pure(predicate) {
             return None;
         }
 
         // A `CHOOSE` without a match has no value, so it needs no guard.
-        let (is_universal, vacuous) = match e.kind {
+        let (is_universal, vacuous) = match searched.kind {
+            _ if counted.is_some() => (false, Some(self.integer(0))),
             ExprKind::Quantified(quantifier, ..) => {
                 let is_universal = quantifier == Quantifier::ForAll;
                 (is_universal, Some(self.boolean(is_universal)))
@@ -185,8 +194,11 @@ impl Planner<'_> {
             return None;
         }
 
-        let mut search = e.clone();
+        let mut search = searched.clone();
         *as_loop_mut(&mut search)?.1 = self.not_if(is_universal, self.and(tests));
+        if counted.is_some() {
+            search = self.cardinality(search);
+        }
         let search = self.let_in(definitions, search);
         let Some(vacuous) = vacuous else {
             return Some(search);
@@ -201,9 +213,14 @@ impl Planner<'_> {
             return;
         }
 
+        if let ExprKind::And(operands) | ExprKind::Or(operands) = &mut e.kind {
+            return self.evaluate_operands(name, &mut operands[0], definitions);
+        }
+
         // A range or a domain is not built, because it may be huge.
-        let is_comparison = builtin(e)
-            .is_some_and(|(op, _)| matches!(op, Op::In | Op::NotIn) || mirrored(op).is_some());
+        let is_comparison = builtin(e).is_some_and(|(op, _)| {
+            matches!(op, Op::Not | Op::In | Op::NotIn) || mirrored(op).is_some()
+        });
         if is_comparison || self.is_view(e) {
             return e
                 .each_child_mut(&mut |operand| self.evaluate_operands(name, operand, definitions));

@@ -10,6 +10,7 @@ use crate::base::operators::Op;
 use crate::ir::production;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition, Model, OperatorId};
 use crate::ir::types::Type;
+use crate::middle::strictness::Strictness;
 
 /// A top-level or `LET` operator.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -241,6 +242,17 @@ impl Planner<'_> {
     pub(super) fn uses_argument(&self, e: &Expr) -> bool {
         let arguments = self.arguments.borrow();
         e.any(&mut |e| matches!(e.kind, ExprKind::Bound(name) | ExprKind::CallBound(name, _) if arguments.contains(&name)))
+    }
+
+    /// Returns `true` if `e` always evaluates the lazy arguments that it uses.
+    pub(super) fn evaluates_arguments(&self, e: &Expr) -> bool {
+        let strictness = Strictness::default();
+        !e.any(&mut |part| match part.kind {
+            ExprKind::Bound(name) | ExprKind::CallBound(name, _) => {
+                self.arguments.borrow().contains(&name) && !strictness.always_uses(e, name)
+            }
+            _ => false,
+        })
     }
 
     /// Returns `true` if `e` is total for every caller, so that a rewrite may skip it or evaluate it early.

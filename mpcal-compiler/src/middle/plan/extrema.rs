@@ -244,9 +244,12 @@ impl Planner<'_> {
             .take_while(follows_order)
             .count();
 
-        // The search skips the later keys of most elements, and so the failure of an argument in them.
-        let mut later_keys = keys[ordered_count..].iter();
-        if ordered_count == 0 || later_keys.any(|(key, _)| self.uses_argument(key)) {
+        // The search evaluates the later keys only for a tie at the edge, and not at all if the order decides.
+        let skips_argument = |(key, _): &(&Expr, bool)| {
+            self.uses_argument(key)
+                && (ordered_count == components.len() || !self.evaluates_arguments(key))
+        };
+        if ordered_count == 0 || keys[ordered_count..].iter().any(skips_argument) {
             return None;
         }
 

@@ -64,12 +64,14 @@ impl Formula {
         self.branch(Self::Constant(false), Self::Constant(true))
     }
 
-    /// Returns the part that is evaluated first.
-    fn head(&self) -> &Self {
+    /// Returns the part that is evaluated next for a distinct element that passes the first `passed_count` guards.
+    fn next_part(&self, passed_count: usize) -> &Self {
         match self {
-            Self::If(parts) => match parts[0].head() {
-                Self::Constant(true) => parts[1].head(),
-                Self::Constant(false) => parts[2].head(),
+            Self::Identical => &Self::Constant(false),
+            Self::Guard(index) if *index < passed_count => &Self::Constant(true),
+            Self::If(parts) => match parts[0].next_part(passed_count) {
+                Self::Constant(true) => parts[1].next_part(passed_count),
+                Self::Constant(false) => parts[2].next_part(passed_count),
                 atom => atom,
             },
             _ => self,
@@ -266,7 +268,8 @@ impl Planner<'_> {
 
         // A minimum is compared with every element by its first key, unless the relation exempts the element itself.
         let certain_keys = usize::from(!parser.compares_identity);
-        let certain_guards = usize::from(matches!(formula.head(), Formula::Guard(0)));
+        let is_next = |index: &usize| matches!(formula.next_part(*index), Formula::Guard(next) if next == index);
+        let certain_guards = (0..guards.len()).take_while(is_next).count();
         let optional_keys = sorted.iter().skip(certain_keys).map(|(key, _)| key);
         let may_diverge = optional_keys
             .chain(&guards[certain_guards..])

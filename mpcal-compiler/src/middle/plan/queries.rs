@@ -194,7 +194,9 @@ impl Planner<'_> {
             let mut set = set.clone();
             let is_typed = children(&set)
                 .into_iter()
-                .all(|operand| self.element_type(operand).is_some());
+                .all(|operand| matches!(self.ty(operand), Type::Set(_)));
+
+            // An operand that may be `Nil` could fail, although it counts as total.
             is_typed.then(|| {
                 set.each_child_mut(&mut |operand| {
                     if self.is_total(operand) {
@@ -209,6 +211,9 @@ impl Planner<'_> {
 
         let is_emptiness_test =
             quantifier == Quantifier::Exists && matches!(predicate.kind, ExprKind::Bool(true));
+        if is_emptiness_test && matches!(builtin(set), Some((Op::PowerSet, _))) {
+            return pinned().map(|_| self.boolean(true));
+        }
         if is_emptiness_test && matches!(set.kind, ExprKind::RecordSet(_)) {
             let records = pinned()?;
             let fields = children(&records).into_iter().cloned();

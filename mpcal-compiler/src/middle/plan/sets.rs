@@ -94,6 +94,17 @@ impl Planner<'_> {
         self.pin_operands(set, &|_| true, definitions);
     }
 
+    /// Pins the right side of `\subseteq`. The checker tests a filter there only on the elements of the left side.
+    pub(super) fn pin_superset(&self, set: &mut Expr, definitions: &mut Vec<LetDefinition>) {
+        self.expose(set, definitions);
+        match &mut set.kind {
+            ExprKind::Filter(binding, _) if !binding.tuple => {
+                self.pin_superset(&mut binding.set, definitions);
+            }
+            _ => self.pin(set, definitions),
+        }
+    }
+
     /// Pins a set that the checker builds, and so keeps the failures of its filters too.
     pub(super) fn pin_built(&self, set: &mut Expr, definitions: &mut Vec<LetDefinition>) {
         let is_skippable = |filter: &Expr| {

@@ -186,7 +186,7 @@ impl Planner<'_> {
 
                 let mut definitions = Vec::new();
                 let mut set = set.clone();
-                self.pin(&mut set, &mut definitions);
+                self.pin_superset(&mut set, &mut definitions);
                 let test = self.member(&self.name(name), set, Mismatch::IsAbsent);
                 let all = self.plan_quantifier(Quantifier::ForAll, name, subset.clone(), &test);
                 Some(self.let_in(definitions, all))
