@@ -4,6 +4,7 @@
 //! expressions and a few [intrinsics](Intrinsic). Each expression passes through these phases:
 //!
 //! 1. `library`, `folds` and `extrema` recognize built-in operators, recursive folds and `CHOOSE` by a key.
+//!    `tested_filters` copies a named filter that can fail to the membership tests of it.
 //! 2. `simplify` keeps sets symbolic. It moves a set expression to its use (`inline`), and replaces the use by
 //!    operations on the set's operands (`membership`, `queries`, `updates`).
 //! 3. `hoist` moves invariant scans out of loops.
@@ -43,6 +44,7 @@ mod sets;
 mod simplify;
 mod statements;
 pub(crate) mod terms;
+mod tested_filters;
 mod unbuilt;
 mod updates;
 
@@ -219,6 +221,7 @@ impl Planner<'_> {
         }
         self.recognize_orders(&mut body);
         self.expose_streams(&mut body);
+        self.expose_tested_filters(&mut body);
         self.span.set(caller_span);
 
         let callee = Rc::new(Callee {
@@ -254,6 +257,7 @@ impl Planner<'_> {
         self.budget.set(INLINING_BUDGET);
         let mut planned = root.clone();
         self.expose_streams(&mut planned);
+        self.expose_tested_filters(&mut planned);
         self.simplify(&mut planned);
         self.hoist(&mut planned);
         self.lower(&mut planned);

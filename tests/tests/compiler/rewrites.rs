@@ -5,7 +5,7 @@ use mpcal_tests::fuzz::FuzzOutcome;
 use mpcal_tests::tier::scale;
 
 /// Steps that a rewrite once got wrong.
-const REGRESSIONS: [&str; 25] = [
+const REGRESSIONS: [&str; 32] = [
     r"mixed := {x \in DOMAIN f : x /= j}; out := ToString(mixed)",
     r"out := ToString(\E x \in {y \in t : y = k \/ y = 6 \div j} : k \in DOMAIN f /\ x = f[k])",
     "mixed := LET Values(map) == Range(map) IN Values(f); out := ToString(mixed)",
@@ -27,11 +27,23 @@ const REGRESSIONS: [&str; 25] = [
     r"out := ToString(s \subseteq (IF k > 0 THEN {x \in t : x = Total(q, j)} ELSE t))",
     r"out := ToString(k \in {x \in t : x = Total(q, j)} /\ Has({x \in t : x = Total(q, j)}, k))",
     r"out := ToString(LET part == IF k > 0 THEN Nil ELSE t IN [a : s, c : part] = {} \/ s \X part = {})",
+    r"out := ToString(LET part == IF k > 0 THEN Nil ELSE t IN \E x \in s \cup part : x = j)",
+    // Each named filter fails at 0, which no test asks for.
+    r"out := ToString(LET all == {x \in t \cup {0} : \E y \in 1..2 : 6 \div x = y} IN {3} \subseteq all /\ {6} \subseteq all)",
+    r"out := ToString(LET all == {x \in t \cup {0} : \E y \in 1..2 : 6 \div x = y} IN \A x \in s : x = 0 \/ {x} \subseteq all)",
+    r"out := ToString(LET all == {x \in t \cup {0} : 6 \div x > 0} IN IF 9 \in all THEN all ELSE {})",
+    r"out := ToString(LET all == {x \in t \cup {0} : \E y \in 1..2 : 6 \div x = y}
+                          odd == {x \in all : x % 2 = 1}
+                          alias == odd
+                          Both(set) == 3 \in set \/ 5 \notin set
+                      IN Both(alias) /\ Both(all))",
+    r"out := ToString(LET Same(set) == LET result == set IN result IN 3 \in Same({x \in t \cup {0} : 6 \div x > 0}))",
     // `Spin(1)` never ends, and none of these steps reaches it.
     r"out := ToString(LET Has(e) == k \in {0} \cup {IF j % 2 = 0 THEN e ELSE x : x \in s} IN Has(Spin(j % 2)))",
     r"out := ToString(LET Has(e) == \E x \in s : j % 2 = 0 /\ x = e IN Has(Spin(j % 2)))",
     r"out := ToString({x \in s : x = Spin(IF s = {} THEN 1 ELSE 0)})",
     r"out := ToString(\A x \in s : x > 4 => x /= Spin(IF \E y \in s : y > 4 THEN 0 ELSE 1))",
+    r"out := ToString(LET all == {x \in t \cup {1} : Spin(IF x = 1 THEN 1 ELSE 0) = 0} IN \A x \in s : x = 1 \/ x \in all)",
     r"out := ToString(Skips({x \in s : x > 9}, Spin(1)))",
     r"out := ToString(CHOOSE x \in {j} : \A y \in {j} : x = y \/ Spin(2 * x + 1) < Spin(2 * y + 1))",
 ];

@@ -213,7 +213,9 @@ impl Planner<'_> {
             return;
         }
 
-        if let ExprKind::And(operands) | ExprKind::Or(operands) = &mut e.kind {
+        // Only the first operand is certain to be evaluated, unless the whole becomes the key.
+        let is_key = !mentions(e, name) && self.is_cheap(e);
+        if let (ExprKind::And(operands) | ExprKind::Or(operands), false) = (&mut e.kind, is_key) {
             return self.evaluate_operands(name, &mut operands[0], definitions);
         }
 
@@ -228,7 +230,7 @@ impl Planner<'_> {
 
         let is_value =
             !self.is_planned(e) && !matches!(Intrinsic::of(e), Some((Intrinsic::Least, _)));
-        if is_value && !mentions(e, name) && self.is_cheap(e) {
+        if is_value && is_key {
             *e = self.evaluate("key", e.clone(), definitions);
         }
     }

@@ -309,6 +309,12 @@ impl Planner<'_> {
 
     /// Returns the simplified body of the operator that `call` calls, in the types of the arguments.
     pub(super) fn inline(&self, call: &Expr, demand: Demand) -> Option<Expr> {
+        let (definitions, body) = self.expand(call)?;
+        Some(self.simplify_let(definitions, body, demand))
+    }
+
+    /// Returns definitions of the arguments of `call`, and a copy of its operator's body that uses them.
+    pub(super) fn expand(&self, call: &Expr) -> Option<(Vec<LetDefinition>, Expr)> {
         let callee = self.inlinable(call)?;
         if !self.spend(node_count(&callee.body)) {
             return None;
@@ -343,7 +349,7 @@ impl Planner<'_> {
         }
 
         self.narrow_types(&mut body);
-        Some(self.simplify_let(definitions, body, demand))
+        Some((definitions, body))
     }
 
     /// Runs `phase` on the body of `definition`. The result of an operator keeps its type, which its calls have too.

@@ -194,12 +194,14 @@ impl Planner<'_> {
             let mut set = set.clone();
             let is_typed = children(&set)
                 .into_iter()
-                .all(|operand| matches!(self.ty(operand), Type::Set(_)));
-
-            // An operand that may be `Nil` could fail, although it counts as total.
+                .all(|operand| self.element_type(operand).is_some());
             is_typed.then(|| {
                 set.each_child_mut(&mut |operand| {
-                    if self.is_total(operand) {
+                    if let Type::Optional(_, payload) = self.ty(operand) {
+                        // `Nil` must fail even if another operand decides the result.
+                        let unwrapped = self.cast(operand.clone(), &payload);
+                        *operand = self.evaluate("operand", unwrapped, definitions);
+                    } else if self.is_total(operand) {
                         self.check_arguments(operand, definitions);
                     } else {
                         self.pin(operand, definitions);
