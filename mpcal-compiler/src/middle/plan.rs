@@ -4,7 +4,7 @@
 //! expressions and a few [intrinsics](Intrinsic). Each expression passes through these phases:
 //!
 //! 1. `library`, `folds` and `extrema` recognize built-in operators, recursive folds and `CHOOSE` by a key.
-//!    `tested_filters` copies a named filter that can fail to the membership tests of it.
+//!    `tested_filters` replaces the name of a fallible filter by its definition in membership tests.
 //! 2. `simplify` keeps sets symbolic. It moves a set expression to its use (`inline`), and replaces the use by
 //!    operations on the set's operands (`membership`, `queries`, `updates`).
 //! 3. `hoist` moves invariant scans out of loops.
@@ -182,7 +182,7 @@ struct Planner<'m> {
     endless: HashSet<OperatorId>,
     /// The lazy names, parameters and `LET` operators whose use may start such a recursion.
     divergent: RefCell<HashSet<BoundId>>,
-    /// The lazy names that the model always evaluates. They are never divergent.
+    /// The lazy names that the model always evaluates. They are divergent only if they may stand for a filter.
     strict: RefCell<HashSet<BoundId>>,
     /// The parameters of operators, and the lazy names that use one. Their use can fail for some callers.
     arguments: RefCell<HashSet<BoundId>>,

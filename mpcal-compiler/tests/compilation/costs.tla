@@ -6,6 +6,7 @@ EXTENDS Integers, Sequences, FiniteSets, TLC, Bags, SequencesExt
 
 Nil == CHOOSE x : x \notin Int
 Limit == 50000
+Sums == {x \in 1..6 : \E y \in 1..2 : x + y = 4}
 Clash(brief) == \E x, y \in brief : x * y = 6
 fib[i \in Nat] == IF i < 2 THEN i ELSE fib[i - 1] + fib[i - 2]
 
@@ -126,7 +127,9 @@ Drain(left) == IF BagCardinality(left) = 0 THEN 0 ELSE 1 + Drain(left (-) SetToB
     optionalOperand: b := LET part == IF b THEN Nil ELSE s IN \E x \in part \cup copy.items : x = k; \* O(1)
     testedFilter: b := LET all == {x \in s : q[x] > 0} IN k \in all /\ (n \in all \/ Cardinality(all) > 1); \* O(|s|)
     testedTwice: b := LET all == {x \in s : \E i \in DOMAIN q : q[i] = 6 \div x} IN k \in all /\ n \in all; \* O(|q|)
-    testedInLoop: b := LET all == {x \in {k, n} : \E i \in DOMAIN q : q[i] = 6 \div x} IN \A y \in s : y \in all \/ y > n; \* O(|q| + |s|)
+    testedInLoop: b := LET all == {x \in {k, n} : \E i \in DOMAIN q : q[i] = 6 \div x} IN \A y \in s : y \in all \/ y > n; \* O(|q| + matches(s))
+    testedConstant: b := \E y \in s : y \in Sums; \* O(1)
+    testedFirst: b := \A y \in s : y \notin Sums \/ y # k; \* O(1)
     recursiveKey: b := \E x \in s : x = Probe(q, k); \* O(calls(Probe))
     recursiveItem: b := \E e \in pairs : e[1] = k /\ e[2] = Probe(q, k); \* O(calls(Probe))
     recursiveArgument: s := LET Without(key) == {x \in s : x # key} IN Without(Probe(q, k)); \* O(calls(Probe))

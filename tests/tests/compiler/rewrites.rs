@@ -5,7 +5,7 @@ use mpcal_tests::fuzz::FuzzOutcome;
 use mpcal_tests::tier::scale;
 
 /// Steps that a rewrite once got wrong.
-const REGRESSIONS: [&str; 32] = [
+const REGRESSIONS: [&str; 37] = [
     r"mixed := {x \in DOMAIN f : x /= j}; out := ToString(mixed)",
     r"out := ToString(\E x \in {y \in t : y = k \/ y = 6 \div j} : k \in DOMAIN f /\ x = f[k])",
     "mixed := LET Values(map) == Range(map) IN Values(f); out := ToString(mixed)",
@@ -38,12 +38,19 @@ const REGRESSIONS: [&str; 32] = [
                           Both(set) == 3 \in set \/ 5 \notin set
                       IN Both(alias) /\ Both(all))",
     r"out := ToString(LET Same(set) == LET result == set IN result IN 3 \in Same({x \in t \cup {0} : 6 \div x > 0}))",
+    r"out := ToString(LET all == {<<x, y>> \in {<<k, 0>>, <<1, 2>>} : 6 \div y > 0} IN IF <<3, 3>> \in all THEN all ELSE {})",
+    r"out := ToString(k + 9 \in Larger \/ (IF 3 \in Large THEN 5 ELSE 9) \in Larger \/ \E x \in s : x > 0 /\ x \in Large)",
+    r"out := ToString(LET all == Divisors IN IF k + 9 \in all THEN all ELSE {})",
+    r"out := ToString(LET F1(set) == {x \in set : 6 \div x > 0}
+                          F2(set) == F1(set)  F3(set) == F2(set)  F4(set) == F3(set)  F5(set) == F4(set)
+                      IN 3 \in F5(t \cup {0}))",
     // `Spin(1)` never ends, and none of these steps reaches it.
     r"out := ToString(LET Has(e) == k \in {0} \cup {IF j % 2 = 0 THEN e ELSE x : x \in s} IN Has(Spin(j % 2)))",
     r"out := ToString(LET Has(e) == \E x \in s : j % 2 = 0 /\ x = e IN Has(Spin(j % 2)))",
     r"out := ToString({x \in s : x = Spin(IF s = {} THEN 1 ELSE 0)})",
     r"out := ToString(\A x \in s : x > 4 => x /= Spin(IF \E y \in s : y > 4 THEN 0 ELSE 1))",
     r"out := ToString(LET all == {x \in t \cup {1} : Spin(IF x = 1 THEN 1 ELSE 0) = 0} IN \A x \in s : x = 1 \/ x \in all)",
+    r"out := ToString(LET all == {x \in {1, 2} : Spin(x % 2) = 0} IN 2 \in all /\ \E y \in s : y > 99 /\ y = Cardinality(all))",
     r"out := ToString(Skips({x \in s : x > 9}, Spin(1)))",
     r"out := ToString(CHOOSE x \in {j} : \A y \in {j} : x = y \/ Spin(2 * x + 1) < Spin(2 * y + 1))",
 ];

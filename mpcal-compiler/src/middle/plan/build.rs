@@ -1,6 +1,6 @@
 //! Constructors of typed expressions.
 
-use super::terms::builtin;
+use super::terms::{as_attempt, builtin};
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
 use crate::base::symbol::Symbol;
@@ -143,6 +143,10 @@ impl Planner<'_> {
             if let Some((_, opposite)) = pairs.find(|pair| pair.0 == op) {
                 return self.apply(opposite, operands.to_vec(), Type::Bool);
             }
+        }
+
+        if let (Some(attempt), Some((_, [_, fallback]))) = (as_attempt(e), Intrinsic::of(e)) {
+            return self.or_else(self.not(attempt), self.not(fallback));
         }
 
         let negate_all = |operands: &[Expr]| operands.iter().map(|e| self.not(e)).collect();

@@ -15,6 +15,7 @@ use crate::base::operators::Op;
 use crate::ir::evaluation::SetLoop;
 use crate::ir::normal::{End, Step};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition, OperatorId};
+use crate::ir::types::Type;
 use crate::middle::strictness::{self, code_of, Strictness};
 use crate::syntax::ast::Quantifier;
 
@@ -143,10 +144,28 @@ impl Planner<'_> {
     }
 
     pub(super) fn mark_if_divergent(&self, name: BoundId, value: &Expr) {
-        let is_decided =
-            self.divergent.borrow().contains(&name) || self.strict.borrow().contains(&name);
-        if !is_decided && self.may_diverge(value) {
+        if self.divergent.borrow().contains(&name) {
+            return;
+        }
+
+        // A membership test uses a filter without building it.
+        let is_built = self.strict.borrow().contains(&name) && !self.may_be_filter(value);
+        if !is_built && self.may_diverge(value) {
             self.divergent.borrow_mut().insert(name);
+        }
+    }
+
+    /// Returns `true` if `value` is a filter, or a name or call that may stand for one.
+    fn may_be_filter(&self, value: &Expr) -> bool {
+        match &value.kind {
+            ExprKind::Filter(..) => true,
+            ExprKind::Let(_, body) => self.may_be_filter(body),
+            ExprKind::Bound(_) | ExprKind::CallBound(..) => matches!(self.ty(value), Type::Set(_)),
+            ExprKind::Call(id, _) => {
+                let callee = &self.written.model.operators[id.index()];
+                !callee.recursive && self.may_be_filter(&callee.body)
+            }
+            _ => false,
         }
     }
 

@@ -6,7 +6,9 @@
 
 use super::build::set_of;
 use super::membership::Mismatch;
-use super::terms::{builtin, children, conjuncts, is_name, is_same, mentions, mirrored};
+use super::terms::{
+    as_attempt, builtin, children, conjuncts, is_name, is_same, mentions, mirrored,
+};
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition};
@@ -93,11 +95,15 @@ impl Planner<'_> {
 
     /// Returns the leading `tests` that may exclude an element, because none before them can fail for just that element.
     /// Their operands are evaluated in advance, so none may start a recursion.
+    ///
+    /// A test with a fallback counts as its attempt. If the attempt's operands fail, the loop visits every element.
     fn usable_tests<'e>(&self, name: BoundId, set: &Expr, tests: &[&'e Expr]) -> Vec<&'e Expr> {
-        let usable = tests
+        tests
             .iter()
-            .take_while(|test| self.fails_uniformly(test, name, set) && !self.may_diverge(test));
-        usable.copied().collect()
+            .take_while(|test| !self.may_diverge(test))
+            .map(|test| as_attempt(test).unwrap_or(test))
+            .take_while(|test| self.fails_uniformly(test, name, set))
+            .collect()
     }
 
     /// Returns the [candidates](Self::candidates) of a power set, function set, record set or product without building

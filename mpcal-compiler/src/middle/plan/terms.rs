@@ -37,6 +37,15 @@ pub(super) fn as_image(e: &Expr) -> Option<(BoundId, &Expr, &Expr)> {
     as_simple_loop(e).filter(|_| matches!(e.kind, ExprKind::Map(..)))
 }
 
+/// Returns the attempt of `e`, if `e` is a membership test with a [fallback](Intrinsic::Try).
+pub(super) fn as_attempt(e: &Expr) -> Option<&Expr> {
+    let (Intrinsic::Try, [attempt, _]) = Intrinsic::of(e)? else {
+        return None;
+    };
+    let (op, _) = builtin(attempt)?;
+    matches!(op, Op::In | Op::NotIn | Op::SubsetEq).then_some(attempt)
+}
+
 /// Returns the set of `S = {}` or `S # {}`, with `true` for the former.
 pub(crate) fn as_emptiness_test(e: &Expr) -> Option<(&Expr, bool)> {
     let (op @ (Op::Equal | Op::NotEqual), [left, right]) = builtin(e)? else {

@@ -13,13 +13,13 @@
 use std::collections::{HashMap, HashSet};
 
 use super::inline::MAX_CALL_DEPTH;
-use super::terms::{as_filter, as_loop, builtin, children, mentions, node_count};
+use super::terms::{as_attempt, as_filter, as_loop, builtin, children, mentions, node_count};
 use super::{Planner, INLINING_BUDGET};
 use crate::base::operators::Op;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition};
 use crate::ir::types::Type;
 
-/// The place at which a node would build a set. An earlier place is reached less often.
+/// The place at which a node would build a set. The variants are ordered by how often that place is reached.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Origin {
     /// A constant, which a process builds once.
@@ -30,7 +30,7 @@ enum Origin {
     Test,
 }
 
-/// A copy of a set that shows a filter which can fail.
+/// A copy of a set, in which a fallible filter replaces its name.
 struct Unfolded {
     set: Expr,
     /// The earliest origin of its filters.
@@ -48,23 +48,26 @@ struct Unfolder<'p, 'm> {
     definitions: HashMap<BoundId, (Expr, Origin)>,
     /// The names whose value has been copied, and which may therefore have lost their last use.
     copied: HashSet<BoundId>,
+    /// The number of enclosing loops and `LET` operators.
     loop_depth: usize,
+    /// `true` in the body of an inlined call.
+    is_inlining: bool,
+    /// The number of tests rewritten so far.
     rewritten_count: usize,
 }
 
 impl Planner<'_> {
-    /// Copies each named filter that can fail to the membership tests of it in `e`.
+    /// Replaces the name of a fallible filter by its definition in each membership test of `e`.
     pub(super) fn expose_tested_filters(&self, e: &mut Expr) {
-        let outer_budget = self.budget.replace(INLINING_BUDGET);
         let mut unfolder = Unfolder {
             planner: self,
             definitions: HashMap::new(),
             copied: HashSet::new(),
             loop_depth: 0,
+            is_inlining: false,
             rewritten_count: 0,
         };
         unfolder.visit(e);
-        self.budget.set(outer_budget);
     }
 }
 
@@ -84,21 +87,32 @@ impl Unfolder<'_, '_> {
             ExprKind::Lambda(_, body) => Some(body.id),
             _ => as_loop(e).map(|(_, body)| body.id),
         };
-        e.each_child_mut(&mut |child| self.visit_repeated(child, repeated == Some(child.id)));
+        // An operator's body is visited again at each call, and a test needs only one fallback.
+        let attempt = as_attempt(e).map(|attempt| attempt.id);
+        e.each_child_mut(&mut |child| {
+            if attempt != Some(child.id) {
+                self.visit_repeated(child, repeated == Some(child.id));
+            }
+        });
 
         let outer_span = self.planner.span.replace(e.span);
-        let budget = self.planner.budget.get();
-        match self.unfolded_test(e).or_else(|| self.inlined_tests(e)) {
-            Some(rewritten) => {
-                let regions = &mut self.planner.model.borrow_mut().regions;
-                regions.inherit(rewritten.id, e.id);
-                *e = rewritten;
-            }
-            // An attempt to unfold a set is bounded by its call depth, whereas one to inline a call needs the budget.
-            None if builtin(e).is_some() => self.planner.budget.set(budget),
-            None => {}
+        let rewritten = self
+            .with_own_budget(|unfolder| unfolder.unfolded_test(e))
+            .or_else(|| self.rewritten_call(e));
+        if let Some(rewritten) = rewritten {
+            let regions = &mut self.planner.model.borrow_mut().regions;
+            regions.inherit(rewritten.id, e.id);
+            *e = rewritten;
         }
         self.planner.span.set(outer_span);
+    }
+
+    /// Runs `work` with a full budget, so that whether a test fails does not depend on the expressions before it.
+    fn with_own_budget<T>(&mut self, work: impl FnOnce(&mut Self) -> T) -> T {
+        let outer_budget = self.planner.budget.replace(INLINING_BUDGET);
+        let result = work(self);
+        self.planner.budget.set(outer_budget);
+        result
     }
 
     fn visit_repeated(&mut self, e: &mut Expr, is_repeated: bool) {
@@ -133,7 +147,7 @@ impl Unfolder<'_, '_> {
         let (op @ (Op::In | Op::NotIn | Op::SubsetEq), [left, set]) = builtin(test)? else {
             return None;
         };
-        let unfolded = self.unfold(set, Origin::Test, MAX_CALL_DEPTH)?;
+        let unfolded = self.unfold(set, Origin::Test)?;
         if !planner.is_pure(&unfolded.set) {
             return None;
         }
@@ -144,28 +158,47 @@ impl Unfolder<'_, '_> {
         let is_repeated = unfolded.origin < Origin::Name(self.loop_depth);
         let prefers_built = unfolded.origin == Origin::Constant
             || (is_repeated && !unfolded.is_testable && !unfolded.may_diverge);
-        if prefers_built && planner.is_pure(left) {
-            let fallback = planner.test(planner.copy(left), op, unfolded.set);
-            return Some(planner.or_else(test.clone(), fallback));
+        if !prefers_built || !planner.is_pure(left) {
+            return Some(planner.test(left.clone(), op, unfolded.set));
         }
-        Some(planner.test(left.clone(), op, unfolded.set))
+
+        // Copying an operand that has a fallback would double the code at each level of nesting.
+        let mut definitions = Vec::new();
+        let left = if left.any(&mut |e| as_attempt(e).is_some()) {
+            planner.define("tested", left.clone(), &mut definitions)
+        } else {
+            left.clone()
+        };
+        let fallback = planner.test(planner.copy(&left), op, unfolded.set);
+        let attempt = planner.test(left, op, set.clone());
+        Some(planner.let_in(definitions, planner.or_else(attempt, fallback)))
     }
 
-    /// Inlines `call` if its operator tests membership in an argument that is a filter which can fail.
-    fn inlined_tests(&mut self, call: &Expr) -> Option<Expr> {
-        let planner = self.planner;
-        planner.inlinable(call)?;
+    /// Inlines `call` if its operator tests membership in an argument that is a fallible filter.
+    fn rewritten_call(&mut self, call: &Expr) -> Option<Expr> {
+        self.planner.inlinable(call)?;
 
         let parameter = Origin::Name(self.loop_depth);
-        let budget = planner.budget.get();
-        let has_filter = children(call)
-            .into_iter()
-            .any(|argument| self.unfold(argument, parameter, MAX_CALL_DEPTH).is_some());
-        planner.budget.set(budget);
+        let has_filter = children(call).into_iter().any(|argument| {
+            self.with_own_budget(|unfolder| unfolder.unfold(argument, parameter).is_some())
+        });
         if !has_filter {
             return None;
         }
 
+        // Nested calls share a budget, because their number can be exponential.
+        if self.is_inlining {
+            return self.inlined_tests(call);
+        }
+        self.is_inlining = true;
+        let inlined = self.with_own_budget(|unfolder| unfolder.inlined_tests(call));
+        self.is_inlining = false;
+        inlined
+    }
+
+    /// Returns the body of `call` with its tests rewritten, or `None` if it has no such test.
+    fn inlined_tests(&mut self, call: &Expr) -> Option<Expr> {
+        let planner = self.planner;
         let (mut definitions, mut body) = planner.expand(call)?;
         definitions.iter().for_each(|argument| self.enter(argument));
         let earlier_count = self.rewritten_count;
@@ -178,37 +211,29 @@ impl Unfolder<'_, '_> {
         Some(planner.cast(planner.let_in(definitions, body), &planner.ty(call)))
     }
 
-    /// Follows `set` through names, at most `call_depth` calls and the sets of filters. Returns `None` unless that leads to
-    /// a filter that can fail and that a node would build.
-    fn unfold(&mut self, set: &Expr, origin: Origin, call_depth: usize) -> Option<Unfolded> {
+    /// Follows `set` through names, calls and the sets of filters, as far as the budget allows. Returns `None` unless that
+    /// leads to a fallible filter that a node would build.
+    fn unfold(&mut self, set: &Expr, origin: Origin) -> Option<Unfolded> {
         let planner = self.planner;
         if !matches!(planner.ty(set), Type::Set(_)) || planner.is_opaque(set) {
             return None;
         }
 
         let (mut definitions, body) = match &set.kind {
-            ExprKind::Filter(..) => return self.unfold_filter(set, origin, call_depth),
-            ExprKind::Bound(name) => return self.unfold_name(*name, origin, call_depth),
+            ExprKind::Filter(..) => return self.unfold_filter(set, origin),
+            ExprKind::Bound(name) => return self.unfold_name(*name, origin),
             ExprKind::Let(definitions, body) => (definitions.clone(), (**body).clone()),
-
-            // The other rules test such a constant in place.
-            _ if planner.is_constant_collection(set)
-                && planner.symbolic_form(set, MAX_CALL_DEPTH).is_some() =>
-            {
-                return None
-            }
-            _ if call_depth == 0 => return None,
             _ => planner.expand(set)?,
         };
 
-        let is_call = !matches!(set.kind, ExprKind::Let(..));
-        let origin = if planner.is_constant_collection(set) {
-            Origin::Constant
-        } else {
-            origin
+        let origin = match origin {
+            // The other rules inline such a call at the test.
+            Origin::Test if planner.symbolic_form(set, MAX_CALL_DEPTH).is_some() => origin,
+            _ if planner.is_constant_collection(set) => Origin::Constant,
+            _ => origin.min(Origin::Name(self.loop_depth)),
         };
         definitions.iter().for_each(|local| self.enter(local));
-        let unfolded = self.unfold(&body, origin, call_depth - usize::from(is_call))?;
+        let unfolded = self.unfold(&body, origin)?;
 
         self.remove_unused(&mut definitions, &unfolded.set);
         let has_scan = definitions
@@ -221,7 +246,7 @@ impl Unfolder<'_, '_> {
         })
     }
 
-    fn unfold_name(&mut self, name: BoundId, outer: Origin, call_depth: usize) -> Option<Unfolded> {
+    fn unfold_name(&mut self, name: BoundId, outer: Origin) -> Option<Unfolded> {
         let (value, inner) = self.definitions.get(&name)?;
         let origin = outer.min(*inner);
         if !self.planner.spend(node_count(value)) {
@@ -229,19 +254,20 @@ impl Unfolder<'_, '_> {
         }
 
         let value = self.planner.copy(value);
-        let unfolded = self.unfold(&value, origin, call_depth)?;
+        let unfolded = self.unfold(&value, origin)?;
         self.copied.insert(name);
         Some(unfolded)
     }
 
-    fn unfold_filter(&mut self, set: &Expr, origin: Origin, call_depth: usize) -> Option<Unfolded> {
+    fn unfold_filter(&mut self, set: &Expr, origin: Origin) -> Option<Unfolded> {
         let planner = self.planner;
-        let (name, base, predicate) = as_filter(set)?;
+        let with_single_name = planner.canonical(set);
+        let (name, base, predicate) = as_filter(with_single_name.as_ref().unwrap_or(set))?;
         let can_fail = origin != Origin::Test
             && (!planner.is_total_in(predicate, &[(name, base)])
                 || planner.uses_argument(predicate));
 
-        let base = match self.unfold(base, origin, call_depth) {
+        let base = match self.unfold(base, origin) {
             Some(unfolded) => unfolded,
             None if can_fail => Unfolded {
                 set: base.clone(),

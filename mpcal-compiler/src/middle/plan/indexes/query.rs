@@ -16,7 +16,7 @@ use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition};
 use crate::ir::types::{Type, MAX_TUPLE};
 use crate::middle::plan::build::set_of;
 use crate::middle::plan::terms::{
-    builtin, children, conjuncts, is_name, is_same, mentions, node_count,
+    as_attempt, builtin, children, conjuncts, is_name, is_same, mentions, node_count,
 };
 use crate::middle::plan::{Intrinsic, Planner};
 
@@ -92,7 +92,9 @@ impl<'p, 'm> Query<'p, 'm> {
         let mut earlier_bounds = Vec::new();
         let mut earlier_residuals = Vec::new();
         for test in self.tests(predicate) {
-            let is_uniform = planner.fails_uniformly(&test, self.name, self.set);
+            // A skipped test has its operands pinned. If those of an attempt have a value, its fallback never runs.
+            let attempt = as_attempt(&test).unwrap_or(&test);
+            let is_uniform = planner.fails_uniformly(attempt, self.name, self.set);
             let is_movable = is_uniform && planner.can_be_pinned(&test);
 
             if may_skip && may_filter && self.is_key(&test) {
@@ -111,8 +113,8 @@ impl<'p, 'm> Query<'p, 'm> {
                 earlier_bounds.push(test);
             } else {
                 may_skip &= is_movable;
-                self.residuals.push(test.clone());
-                earlier_residuals.push(test);
+                earlier_residuals.push(attempt.clone());
+                self.residuals.push(test);
                 continue;
             }
             self.skipped.append(&mut earlier_residuals);
