@@ -5,7 +5,7 @@ use mpcal_tests::fuzz::FuzzOutcome;
 use mpcal_tests::tier::scale;
 
 /// Steps that a rewrite once got wrong.
-const REGRESSIONS: [&str; 37] = [
+const REGRESSIONS: [&str; 39] = [
     r"mixed := {x \in DOMAIN f : x /= j}; out := ToString(mixed)",
     r"out := ToString(\E x \in {y \in t : y = k \/ y = 6 \div j} : k \in DOMAIN f /\ x = f[k])",
     "mixed := LET Values(map) == Range(map) IN Values(f); out := ToString(mixed)",
@@ -28,6 +28,8 @@ const REGRESSIONS: [&str; 37] = [
     r"out := ToString(k \in {x \in t : x = Total(q, j)} /\ Has({x \in t : x = Total(q, j)}, k))",
     r"out := ToString(LET part == IF k > 0 THEN Nil ELSE t IN [a : s, c : part] = {} \/ s \X part = {})",
     r"out := ToString(LET part == IF k > 0 THEN Nil ELSE t IN \E x \in s \cup part : x = j)",
+    r"out := ToString(LET Find(key) == \E x \in {y \in pairs : y[1] = key /\ y[2] = k} : x[1] = option IN Find(6 \div 0))",
+    r"out := ToString(LET Find(key) == \E x \in {y \in pairs : y[1] = key} : k \in DOMAIN f /\ x[2] = f[k] /\ x[1] > 0 IN Find(6 \div j))",
     // Each named filter fails at 0, which no test asks for.
     r"out := ToString(LET all == {x \in t \cup {0} : \E y \in 1..2 : 6 \div x = y} IN {3} \subseteq all /\ {6} \subseteq all)",
     r"out := ToString(LET all == {x \in t \cup {0} : \E y \in 1..2 : 6 \div x = y} IN \A x \in s : x = 0 \/ {x} \subseteq all)",

@@ -4,6 +4,8 @@
 //! followed by limits on the next one, therefore select a contiguous range. The loop keeps its whole predicate, so
 //! a range only has to contain every match.
 
+use std::mem::take;
+
 use super::build::set_of;
 use super::membership::Mismatch;
 use super::terms::{
@@ -224,12 +226,15 @@ impl Planner<'_> {
     pub(super) fn preconditions(&self, name: BoundId, set: &Expr, predicate: &Expr) -> Vec<Expr> {
         let mut conditions = Vec::new();
         let mut needed_count = 0;
+
+        // A condition may exclude the elements only if the lazy arguments of the tests before it have a value.
+        let mut arguments = Vec::new();
         for test in conjuncts(predicate) {
             if self.may_diverge(test) {
                 return conditions;
             }
             if !mentions(test, name) && self.is_cheap(test) {
-                conditions.push(test.clone());
+                conditions.push(self.let_in(take(&mut arguments), test.clone()));
                 continue;
             }
 
@@ -244,9 +249,14 @@ impl Planner<'_> {
                     && self.is_cheap(limit.value)
             });
             if let Some(limit) = optional {
-                conditions.extend(self.presence_tests(limit.value));
+                self.pin_arguments(limit.component, &mut arguments);
+                for test in self.presence_tests(limit.value) {
+                    conditions.push(self.let_in(take(&mut arguments), test));
+                }
                 needed_count = conditions.len();
-            } else if !self.is_total_in(test, &[(name, set)]) {
+            } else if self.is_total_in(test, &[(name, set)]) {
+                self.pin_arguments(test, &mut arguments);
+            } else {
                 return conditions;
             }
         }
