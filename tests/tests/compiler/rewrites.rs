@@ -5,7 +5,7 @@ use mpcal_tests::fuzz::FuzzOutcome;
 use mpcal_tests::tier::scale;
 
 /// Steps that a rewrite once got wrong.
-const REGRESSIONS: [&str; 39] = [
+const REGRESSIONS: [&str; 44] = [
     r"mixed := {x \in DOMAIN f : x /= j}; out := ToString(mixed)",
     r"out := ToString(\E x \in {y \in t : y = k \/ y = 6 \div j} : k \in DOMAIN f /\ x = f[k])",
     "mixed := LET Values(map) == Range(map) IN Values(f); out := ToString(mixed)",
@@ -30,6 +30,12 @@ const REGRESSIONS: [&str; 39] = [
     r"out := ToString(LET part == IF k > 0 THEN Nil ELSE t IN \E x \in s \cup part : x = j)",
     r"out := ToString(LET Find(key) == \E x \in {y \in pairs : y[1] = key /\ y[2] = k} : x[1] = option IN Find(6 \div 0))",
     r"out := ToString(LET Find(key) == \E x \in {y \in pairs : y[1] = key} : k \in DOMAIN f /\ x[2] = f[k] /\ x[1] > 0 IN Find(6 \div j))",
+    r"out := ToString(option \in (CHOOSE x \in {s, t} : Cardinality(x) > 9))",
+    r"out := ToString(LET Lacks(set) == k > 1 /\ option \notin set IN Lacks(IF 6 \div j > 0 THEN s ELSE t))",
+    // An element that the search need not visit uses the failing argument.
+    r"out := ToString(LET Fits(set) == t \cup {-9} \subseteq {x \in {-9} : x \notin set} IN Fits({6 \div j}))",
+    r"out := ToString(LET Finds(low) == \E x \in {y \in s \cup {-9} : y = -9 \/ y > low} : x /= 7 IN Finds(6 \div j))",
+    r"out := ToString(LET Next(low) == Least({x \in s : x < 3 \/ x > low}) IN Next(6 \div j))",
     // Each named filter fails at 0, which no test asks for.
     r"out := ToString(LET all == {x \in t \cup {0} : \E y \in 1..2 : 6 \div x = y} IN {3} \subseteq all /\ {6} \subseteq all)",
     r"out := ToString(LET all == {x \in t \cup {0} : \E y \in 1..2 : 6 \div x = y} IN \A x \in s : x = 0 \/ {x} \subseteq all)",

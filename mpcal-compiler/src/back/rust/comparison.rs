@@ -283,8 +283,11 @@ impl Emitter<'_> {
 
         let is_stored = matches!(keyed.collection.ty, Type::Set(_));
         match (is_optional, is_stored) {
-            (true, true) => self.optional_membership(x, &keyed.collection.into_receiver(), s),
-            (true, false) => self.lookup("has_key", x, keyed, s),
+            // This form skips the set for `Nil`, so it suits only a set that cannot fail.
+            (true, true) if !keyed.collection.clone().into_receiver().fails() => {
+                self.optional_membership(x, &keyed.collection.into_receiver(), s)
+            }
+            (true, _) => self.lookup("has_key", x, keyed, s),
             (false, true) => {
                 let set = keyed.collection.into_receiver();
                 let x = self.by_ref(x, &keyed.element, s);

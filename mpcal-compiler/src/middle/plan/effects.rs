@@ -361,9 +361,9 @@ impl Planner<'_> {
     /// Returns `true` if `predicate` cannot fail for any `name` in `set` once it has held for one. A search can then stop
     /// at its first match without hiding a failure.
     pub(super) fn is_total_after_match(&self, predicate: &Expr, name: BoundId, set: &Expr) -> bool {
-        conjuncts(predicate)
-            .into_iter()
-            .all(|conjunct| self.fails_uniformly(conjunct, name, set))
+        conjuncts(predicate).into_iter().all(|conjunct| {
+            self.fails_uniformly(conjunct, name, set) && self.evaluates_arguments(conjunct)
+        })
     }
 
     /// Returns `true` if `e` fails either for every `name` in `set` or for none.

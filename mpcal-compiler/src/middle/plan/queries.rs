@@ -242,7 +242,10 @@ impl Planner<'_> {
         }
 
         // The other forms change the order and may repeat elements, so the order must not decide a failure.
-        if !self.fails_uniformly(predicate, name, set) || !self.is_cheap(predicate) {
+        let deciding = self.not_if(quantifier == Quantifier::ForAll, predicate.clone());
+        let is_order_free = self.fails_uniformly(predicate, name, set)
+            && self.is_total_after_match(&deciding, name, set);
+        if !is_order_free || !self.is_cheap(predicate) {
             return None;
         }
         if let Some((inner, base, value)) = as_image(set) {

@@ -131,7 +131,7 @@ impl<'p, 'm> Query<'p, 'm> {
     /// Finishes a loop that stops at its first match. By rank, that is another element than in the collection's order, so
     /// no residual test may fail for just some elements.
     pub(super) fn finish_search(self) -> Option<(Expr, Expr)> {
-        let is_safe = |test| self.planner.fails_uniformly(test, self.name, self.set);
+        let is_safe = |test| self.planner.is_total_after_match(test, self.name, self.set);
         let keeps_failures = self.ranks.is_empty() || self.residuals.iter().all(is_safe);
         keeps_failures.then(|| self.finish())?
     }
