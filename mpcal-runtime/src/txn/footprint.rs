@@ -707,6 +707,35 @@ mod tests {
         fn commit(&self, (): &mut ()) {}
     }
 
+    /// A cell that records whether its commit lock was held at each commit.
+    struct LockProbe(Arc<CellHeader>, Mutex<Vec<bool>>);
+
+    impl Cell for LockProbe {
+        type Staged = ();
+
+        fn core(&self) -> &Arc<CellHeader> {
+            &self.0
+        }
+
+        fn commit(&self, (): &mut ()) {
+            self.1.lock().push(self.0.commit_lock.is_locked());
+        }
+    }
+
+    #[test]
+    fn changes_are_applied_under_the_commit_locks() {
+        let cell = Arc::new(LockProbe(CellHeader::new(), Mutex::default()));
+        let mut footprint = Footprint::default();
+
+        // The second section takes its lock in advance.
+        for _ in 0..2 {
+            footprint.lock_previous();
+            footprint.stage(&cell);
+            assert!(footprint.commit(&mut FlushBarrier::default()).is_ok());
+        }
+        assert_eq!(*cell.1.lock(), [true, true]);
+    }
+
     #[test]
     fn a_first_read_is_rechecked_when_a_section_becomes_large() {
         let new_cell = || Arc::new(EmptyCell(CellHeader::new()));
