@@ -182,7 +182,7 @@ struct Planner<'m> {
     endless: HashSet<OperatorId>,
     /// The lazy names, parameters and `LET` operators whose use may start such a recursion.
     divergent: RefCell<HashSet<BoundId>>,
-    /// The lazy names that the model always evaluates. They are divergent only if they may stand for a filter.
+    /// The lazy names that the model always evaluates. They are never divergent.
     strict: RefCell<HashSet<BoundId>>,
     /// The parameters of operators, and the lazy names that use one. Their use can fail for some callers.
     arguments: RefCell<HashSet<BoundId>>,

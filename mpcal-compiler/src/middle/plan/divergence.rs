@@ -112,7 +112,7 @@ impl Planner<'_> {
         let parameters: &[BoundId] = match &e.kind {
             ExprKind::Let(definitions, _) => {
                 for definition in definitions {
-                    self.mark_if_divergent(definition.bound, &definition.body);
+                    self.mark_binding(definition.bound, &definition.body);
                 }
                 locals.extend(definitions);
                 &[]
@@ -135,7 +135,7 @@ impl Planner<'_> {
         };
 
         for (parameter, argument) in parameters.iter().zip(children(e)) {
-            self.mark_if_divergent(*parameter, argument);
+            self.mark_binding(*parameter, argument);
         }
         for child in children(e) {
             self.mark_bindings(child, locals);
@@ -144,15 +144,20 @@ impl Planner<'_> {
     }
 
     pub(super) fn mark_if_divergent(&self, name: BoundId, value: &Expr) {
-        if self.divergent.borrow().contains(&name) {
-            return;
-        }
-
-        // A membership test uses a filter without building it.
-        let is_built = self.strict.borrow().contains(&name) && !self.may_be_filter(value);
-        if !is_built && self.may_diverge(value) {
+        let is_decided =
+            self.divergent.borrow().contains(&name) || self.strict.borrow().contains(&name);
+        if !is_decided && self.may_diverge(value) {
             self.divergent.borrow_mut().insert(name);
         }
+    }
+
+    /// Marks a `LET` name or a parameter. One that stands for a filter is not strict, because a membership test uses it
+    /// without building it.
+    fn mark_binding(&self, name: BoundId, value: &Expr) {
+        if self.may_be_filter(value) {
+            self.strict.borrow_mut().remove(&name);
+        }
+        self.mark_if_divergent(name, value);
     }
 
     /// Returns `true` if `value` is a filter, or a name or call that may stand for one.
