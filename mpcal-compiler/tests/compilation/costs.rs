@@ -33,6 +33,33 @@ fn each_label_has_the_cost_and_the_warning_in_its_comment() {
 }
 
 #[test]
+fn nested_tests_of_a_fallible_filter_do_not_double_the_code() {
+    let size = |depth: usize| {
+        let nested = (0..depth).fold("k".to_owned(), |inner, _| {
+            format!(r"(IF {inner} \in Divisors THEN 3 ELSE 2)")
+        });
+        let model = format!(
+            r"---- MODULE m ----
+EXTENDS Integers
+Divisors == {{x \in 0..6 : \E y \in 1..2 : 6 \div x = y}}
+Nested(k) == {nested}
+(* --mpcal m {{
+  archetype A() variables n = 3; {{ step: n := Nested(n); }}
+  process (a = 1) == instance A();
+}} *)
+===="
+        );
+        let compilation =
+            Compilation::new(Source::new("m.tla", model), &|_| None, Options::default());
+        let rust = compilation.rust().expect("the model is valid");
+        rust.matches("or_else").count()
+    };
+
+    assert!(size(3) >= 3);
+    assert!(size(6) <= 2 * size(3));
+}
+
+#[test]
 fn notes_name_the_indexes_and_the_logged_state() {
     let model = r#"---- MODULE m ----
 EXTENDS Integers, Sequences, FiniteSets
