@@ -66,7 +66,11 @@ fn npm(arguments: &str) -> Command {
 }
 
 fn install_packages() -> Result<()> {
-    run(&mut npm("ci --ignore-scripts --loglevel=error"))
+    let install = || run(&mut npm("ci --ignore-scripts --loglevel=error"));
+
+    // npm does not repeat a download whose connection is reset.
+    install()
+        .or_else(|_| install())
         .context("the run page needs Node.js 20.19 or later, and npm")
 }
 
