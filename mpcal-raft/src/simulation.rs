@@ -86,14 +86,7 @@ pub fn check_upgrade<Old, New>(
     Old: StateMachine + Clone,
     New: StateMachine<Command: Clone + Debug, Output: Debug + PartialEq> + Clone + Debug + Eq,
 {
-    let old = Arc::new(Program::<Old, New> {
-        command: Box::new(old_command),
-        input: |command| {
-            convert(command).map_err(|reason| Error::Failed(format!("an old command {reason}")))
-        },
-        response: |_| Response::OfOldVersion,
-    });
-
+    let old = Program::<Old, New>::old(old_command);
     if let Err(reason) = check_seeds(seeds, &old, Some(&Program::current(new_command))) {
         let advice = if New::VERSION <= Old::VERSION {
             ". The new program has not raised `StateMachine::VERSION`"
@@ -142,6 +135,18 @@ impl<S: StateMachine<Command: Clone>> Program<S, S> {
     }
 }
 
+impl<Old: StateMachine, New: StateMachine> Program<Old, New> {
+    fn old(command: impl Fn(u64) -> Old::Command + Send + Sync + 'static) -> Arc<Self> {
+        Arc::new(Self {
+            command: Box::new(command),
+            input: |command| {
+                convert(command).map_err(|reason| Error::Failed(format!("an old command {reason}")))
+            },
+            response: |_| Response::OfOldVersion,
+        })
+    }
+}
+
 /// Writes `value` as a replica would, and reads it as a `T`.
 fn convert<T: Serialize + DeserializeOwned>(
     value: &(impl Serialize + DeserializeOwned),
@@ -182,6 +187,15 @@ struct History<S: StateMachine> {
 }
 
 impl<S: StateMachine> History<S> {
+    fn new() -> Self {
+        Self {
+            calls: Vec::new(),
+            clock: Duration::ZERO,
+            readers: BTreeSet::new(),
+            is_founded: false,
+        }
+    }
+
     fn tick(&mut self) -> Duration {
         self.clock += Duration::from_nanos(1);
         self.clock
@@ -223,12 +237,7 @@ fn run<P: StateMachine + Clone, S: StateMachine + Clone>(
     first: &Arc<Program<P, S>>,
     upgrade: Option<&Arc<Program<S, S>>>,
 ) -> Result<Vec<Call<S>>, String> {
-    let history = Arc::new(Mutex::new(History {
-        calls: Vec::new(),
-        clock: Duration::ZERO,
-        readers: BTreeSet::new(),
-        is_founded: false,
-    }));
+    let history = Arc::new(Mutex::new(History::new()));
     let mut simulation = Simulation::new(seed);
     simulation.observe(CommonLog::default());
     for id in NODES {
@@ -455,4 +464,54 @@ where
          deterministic, and that serialization covers the whole state",
         call.client
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde::Deserialize;
+
+    use super::*;
+
+    #[derive(Clone, Default, Serialize, Deserialize)]
+    struct Unit<const VERSION: u32>;
+
+    impl<const VERSION: u32> StateMachine for Unit<VERSION> {
+        type Command = ();
+        type Output = ();
+
+        const VERSION: u32 = VERSION;
+
+        fn apply(&mut self, (): ()) {}
+    }
+
+    #[test]
+    fn an_upgrade_before_the_first_command_is_no_failure() {
+        let history = Arc::new(Mutex::new(History::<Unit<1>>::new()));
+        let mut simulation = Simulation::new(1);
+        for id in [1, 2] {
+            let history = history.clone();
+            simulation.node(format!("node {id}"), move || {
+                upgraded_node::<Unit<0>, _>(id, Program::current(|_| ()), history.clone())
+            });
+        }
+
+        // The upgraded majority has time to found the group at its own version, which would stop the old founder.
+        let calls = history.clone();
+        simulation.node("node 3", move || {
+            let history = calls.clone();
+            async move {
+                host::sleep(Duration::from_secs(10)).await;
+                node::<Unit<0>, _>(3, Program::old(|_| ()), history).await
+            }
+        });
+
+        let run = simulation.faults(Faults::none()).run(|_| async {
+            host::sleep(Duration::from_secs(20)).await;
+            Ok::<_, Error>(())
+        });
+        run.outcome.unwrap();
+
+        let is_upgraded = |call: &Call<_>| call.client == 1 && call.returned.is_some();
+        assert!(history.lock().calls.iter().any(is_upgraded));
+    }
 }

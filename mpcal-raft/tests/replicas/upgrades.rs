@@ -57,11 +57,6 @@ fn a_rename_is_rolled_out_under_faults() {
 }
 
 #[test]
-fn an_upgrade_before_the_first_command_is_no_failure() {
-    simulate::<1, 1>([59]);
-}
-
-#[test]
 #[should_panic(expected = "unknown variant `Sell`")]
 fn a_forgotten_version_is_reported() {
     simulate::<0, 0>(1..=20);
