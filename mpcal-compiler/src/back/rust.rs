@@ -176,7 +176,8 @@ pub(crate) fn emit(
     let interface = Interface::of(&literal.output.take(), model);
 
     // The second one translates the plan, under those signatures.
-    let plan = plan::plan(source, written, &|e| literal.slots.may_be_unassigned(e));
+    let may_be_unassigned = |e: &_| literal.slots.may_be_unassigned(e);
+    let plan = plan::plan(source, written, &may_be_unassigned, out);
     let strictness = strictness::of_plan(&plan, written);
     let planned = literal.for_plan(&plan, strictness, interface);
     let module = module(&planned, hash, is_deployed, attributes, out)?;

@@ -52,6 +52,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 
+use crate::base::diagnostic::Diagnostics;
 use crate::base::edition::Edition;
 use crate::base::source::{Sources, Span};
 use crate::ir::production::constants_of;
@@ -77,6 +78,7 @@ pub(crate) fn plan(
     sources: &Sources,
     written: &TypedModel,
     may_be_unassigned: &dyn Fn(&Expr) -> bool,
+    out: &mut Diagnostics,
 ) -> Plan {
     let operators = written.model.operators.iter();
     let parameters = operators.flat_map(|operator| &operator.parameters);
@@ -97,6 +99,7 @@ pub(crate) fn plan(
         divergent: RefCell::default(),
         strict: RefCell::default(),
         arguments: RefCell::new(parameters.copied().collect()),
+        warnings: RefCell::default(),
         span: Cell::default(),
         budget: Cell::default(),
         is_in_process: Cell::new(false),
@@ -137,6 +140,8 @@ pub(crate) fn plan(
         planner.body(body, true);
     }
     planner.use_indexes(&mut normal);
+
+    out.append(&planner.warnings.borrow());
 
     let types = Types {
         mappings,
@@ -186,6 +191,8 @@ struct Planner<'m> {
     strict: RefCell<HashSet<BoundId>>,
     /// The parameters of operators, and the lazy names that use one. Their use can fail for some callers.
     arguments: RefCell<HashSet<BoundId>>,
+    /// The warnings about tested filters that are built.
+    warnings: RefCell<Diagnostics>,
     /// The span for new nodes: that of the expression being rewritten.
     span: Cell<Span>,
     /// The rest of the current expression's [`INLINING_BUDGET`].

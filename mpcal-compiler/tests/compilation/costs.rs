@@ -60,6 +60,105 @@ Nested(k) == {nested}
 }
 
 #[test]
+fn nested_filters_of_a_fallible_constant_do_not_double_the_code() {
+    let size = |depth: usize| {
+        let nested = (0..depth).fold("> 0".to_owned(), |inner, level| {
+            format!(r"\in {{x{level} \in Divisors : x{level} {inner}}}")
+        });
+        let model = format!(
+            r"---- MODULE m ----
+EXTENDS Integers
+Divisors == {{x \in 0..6 : \E y \in 1..2 : 6 \div x = y}}
+(* --mpcal m {{
+  archetype A() variables k = 3; b = FALSE; {{ step: b := k {nested}; }}
+  process (a = 1) == instance A();
+}} *)
+===="
+        );
+        let compilation =
+            Compilation::new(Source::new("m.tla", model), &|_| None, Options::default());
+        compilation.rust().expect("the model is valid").len()
+    };
+
+    assert!(size(12) < 3 * size(9));
+}
+
+#[test]
+fn only_a_tested_filter_that_can_fail_is_reported_as_built() {
+    let numbers: Vec<_> = (10..2000).map(|number| number.to_string()).collect();
+    let numbers = numbers.join(", ");
+    let is_reported = |expression: &str| {
+        let model = format!(
+            r"---- MODULE m ----
+EXTENDS Integers, FiniteSets, TLC
+Asserted(S) == {{x \in S : Assert(x > 0, 0)}}
+Short(S) == {{x \in S : 6 \div x > 1}}
+Long(S) == {{x \in S : 6 \div x \in {{{numbers}}}}}
+Total(S) == {{x \in S : x \in {{{numbers}}}}}
+Literal(k) == {{k, {numbers}}}
+Has(S, k) == k \in S
+LongHas(S, k) == k \in S \/ k \in {{{numbers}}}
+LongSize(S) == Cardinality(S) \in {{{numbers}}}
+Predicate(x) == 6 \div x \in {{{numbers}}}
+Split(S) == {{x \in S : Predicate(x)}}
+(* --mpcal m {{
+  archetype A() variables s = {{0, 1}}; b = FALSE; {{ step: b := {expression}; }}
+  process (a = 1) == instance A();
+}} *)
+===="
+        );
+        let compilation =
+            Compilation::new(Source::new("m.tla", model), &|_| None, Options::default());
+        compilation.rust().expect("the model is valid");
+        let warnings = compilation.diagnostics();
+        warnings.iter().any(|found| found.code == "built-filter")
+    };
+
+    for expression in [
+        r"1 \in Long(s)",
+        r"{1} \subseteq Short(Long(s))",
+        r"LET all == Long(s) IN 1 \notin all",
+        "Has(Long(s), 1)",
+        r"1 \in Asserted(s)",
+        "LongHas(Short(s), 1)",
+    ] {
+        assert!(is_reported(expression), "{expression}");
+    }
+    for expression in [
+        r"1 \in Short(s)",
+        r"1 \in Total(s)",
+        r"1 \in Literal(2)",
+        r"1 \in Split(s)",
+        "Long(s) = {}",
+        "LongSize(Short(s))",
+    ] {
+        assert!(!is_reported(expression), "{expression}");
+    }
+}
+
+#[test]
+fn a_filter_is_unfolded_however_much_was_inlined_before_it() {
+    let earlier = r"k \in Range(k) /\ ".repeat(600);
+    let model = format!(
+        r"---- MODULE m ----
+EXTENDS Integers
+Range(k) == 0..k
+Divisors(S) == {{x \in S : 6 \div x > 1}}
+Both(S, k) == {earlier} k \in Divisors(S)
+(* --mpcal m {{
+  archetype A() variables s = {{0, 1}}; b = FALSE; {{ step: b := Both(s, 1); }}
+  process (a = 1) == instance A();
+}} *)
+===="
+    );
+    let compilation = Compilation::new(Source::new("m.tla", model), &|_| None, Options::default());
+    let rust = compilation.rust().expect("the model is valid");
+
+    assert!(rust.contains(".range("), "the budget has not run out");
+    assert!(!rust.contains(".divisors("));
+}
+
+#[test]
 fn notes_name_the_indexes_and_the_logged_state() {
     let model = r#"---- MODULE m ----
 EXTENDS Integers, Sequences, FiniteSets

@@ -5,7 +5,7 @@ use mpcal_tests::fuzz::FuzzOutcome;
 use mpcal_tests::tier::scale;
 
 /// Steps that a rewrite once got wrong.
-const REGRESSIONS: [&str; 44] = [
+const REGRESSIONS: [&str; 48] = [
     r"mixed := {x \in DOMAIN f : x /= j}; out := ToString(mixed)",
     r"out := ToString(\E x \in {y \in t : y = k \/ y = 6 \div j} : k \in DOMAIN f /\ x = f[k])",
     "mixed := LET Values(map) == Range(map) IN Values(f); out := ToString(mixed)",
@@ -52,6 +52,10 @@ const REGRESSIONS: [&str; 44] = [
     r"out := ToString(LET F1(set) == {x \in set : 6 \div x > 0}
                           F2(set) == F1(set)  F3(set) == F2(set)  F4(set) == F3(set)  F5(set) == F4(set)
                       IN 3 \in F5(t \cup {0}))",
+    r"out := ToString(LET Valid(set) == {x \in set : 6 \div x > 0} IN 3 \in Valid(IF k > 1 THEN Nil ELSE t \cup {0}))",
+    r"out := ToString(LET Valid(set) == {x \in set : 6 \div x > 0} IN 3 \in Valid(IF k > 1 THEN 7 ELSE t \cup {0}))",
+    r"out := ToString(LET Same(v) == v IN 3 \in Same({x \in t \cup {0} : 6 \div x > 0}) /\ Same(Nil) = Nil)",
+    r"mixed := t \cup {0}; out := ToString(LET all == {x \in mixed : 6 \div x > 0} IN IF 9 \in all THEN all ELSE {})",
     // `Spin(1)` never ends, and none of these steps reaches it.
     r"out := ToString(LET Has(e) == k \in {0} \cup {IF j % 2 = 0 THEN e ELSE x : x \in s} IN Has(Spin(j % 2)))",
     r"out := ToString(LET Has(e) == \E x \in s : j % 2 = 0 /\ x = e IN Has(Spin(j % 2)))",

@@ -161,7 +161,7 @@ impl Planner<'_> {
     }
 
     /// Returns `true` if `value` is a filter, or a name or call that may stand for one.
-    fn may_be_filter(&self, value: &Expr) -> bool {
+    pub(super) fn may_be_filter(&self, value: &Expr) -> bool {
         match &value.kind {
             ExprKind::Filter(..) => true,
             ExprKind::Let(_, body) => self.may_be_filter(body),

@@ -8,24 +8,35 @@
 //!     ⇒   LET all == … IN IF k \in {x \in S : f[x] > 0} THEN all ELSE {}
 //! ```
 //!
-//! If that would repeat a scan in a loop, the copy is only the fallback of a test of the built set.
+//! If that would repeat a scan in a loop, the copy is only the fallback of a test of the built set. A filter that is too
+//! long to copy, or has effects, is built and gets the warning `built-filter`.
 
 use std::collections::{HashMap, HashSet};
 
+use super::effects::reaches;
 use super::inline::MAX_CALL_DEPTH;
 use super::terms::{as_attempt, as_filter, as_loop, builtin, children, mentions, node_count};
 use super::{Planner, INLINING_BUDGET};
+use crate::base::diagnostic::Diagnostic;
 use crate::base::operators::Op;
+use crate::base::source::Span;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition};
 use crate::ir::types::Type;
 
-/// The place at which a node would build a set. The variants are ordered by how often that place is reached.
+/// The number of nodes that [a probe](Unfolder::may_have_more_filters) may copy.
+///
+/// Its result is discarded, so this only limits the compiler's time.
+const PROBE_BUDGET: usize = 20 * INLINING_BUDGET;
+
+/// The place at which a node would build a set. The variants are ordered from the outermost place to the test.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Origin {
     /// A constant, which a process builds once.
     Constant,
     /// A lazy name, inside this many loops and `LET` operators.
     Name(usize),
+    /// A call at the test. The other rules would inline it only while the whole expression's budget lasts.
+    Call,
     /// The test itself, where the other rules keep a filter unbuilt.
     Test,
 }
@@ -39,6 +50,8 @@ struct Unfolded {
     is_testable: bool,
     /// `true` if a predicate starts a recursion.
     may_diverge: bool,
+    /// The number of its fallible filters.
+    filter_count: usize,
 }
 
 /// The traversal of one expression.
@@ -52,26 +65,35 @@ struct Unfolder<'p, 'm> {
     loop_depth: usize,
     /// `true` in the body of an inlined call.
     is_inlining: bool,
-    /// The number of tests rewritten so far.
-    rewritten_count: usize,
+    /// The number of fallible filters that have been copied to a test.
+    filter_count: usize,
+    /// `true` if the budget has stopped the current rewrite at something that may hide a filter.
+    is_exhausted: bool,
+    /// `true` if this traversal only counts filters, within one [`PROBE_BUDGET`].
+    is_probe: bool,
 }
 
 impl Planner<'_> {
     /// Replaces the name of a fallible filter by its definition in each membership test of `e`.
     pub(super) fn expose_tested_filters(&self, e: &mut Expr) {
-        let mut unfolder = Unfolder {
-            planner: self,
+        Unfolder::new(self).visit(e);
+    }
+}
+
+impl<'p, 'm> Unfolder<'p, 'm> {
+    fn new(planner: &'p Planner<'m>) -> Self {
+        Self {
+            planner,
             definitions: HashMap::new(),
             copied: HashSet::new(),
             loop_depth: 0,
             is_inlining: false,
-            rewritten_count: 0,
-        };
-        unfolder.visit(e);
+            filter_count: 0,
+            is_exhausted: false,
+            is_probe: false,
+        }
     }
-}
 
-impl Unfolder<'_, '_> {
     fn visit(&mut self, e: &mut Expr) {
         if let ExprKind::Let(definitions, body) = &mut e.kind {
             for definition in definitions.iter_mut() {
@@ -96,9 +118,17 @@ impl Unfolder<'_, '_> {
         });
 
         let outer_span = self.planner.span.replace(e.span);
-        let rewritten = self
-            .with_own_budget(|unfolder| unfolder.unfolded_test(e))
-            .or_else(|| self.rewritten_call(e));
+        let earlier_count = self.filter_count;
+        let rewritten = self.rewritten(e);
+
+        // The checker does not share the budget, so it may pass a step at which the built filter stops a node.
+        if !self.is_inlining
+            && std::mem::take(&mut self.is_exhausted)
+            && self.may_have_more_filters(e, self.filter_count - earlier_count)
+        {
+            self.warn(e.span, "these definitions are too long to unfold");
+        }
+
         if let Some(rewritten) = rewritten {
             let regions = &mut self.planner.model.borrow_mut().regions;
             regions.inherit(rewritten.id, e.id);
@@ -107,8 +137,52 @@ impl Unfolder<'_, '_> {
         self.planner.span.set(outer_span);
     }
 
+    /// Reports that the test or call at `span` leaves a fallible filter to be built.
+    fn warn(&self, span: Span, reason: &str) {
+        let message =
+            "a node may build a filter that the model only tests, and stop at another element";
+        let warning = Diagnostic::warning("built-filter", span, message)
+            .because(reason)
+            .help(
+                r"instead of testing `k` against the filter of `S` by `P`, write `k \in S /\ P(k)`",
+            );
+        self.planner.warnings.borrow_mut().push(warning);
+    }
+
+    /// Returns the replacement of `e`, if it is a test or a call that tests a fallible filter.
+    fn rewritten(&mut self, e: &Expr) -> Option<Expr> {
+        self.with_own_budget(|unfolder| unfolder.unfolded_test(e))
+            .or_else(|| self.rewritten_call(e))
+    }
+
+    /// Returns `false` if `e` certainly tests no more than `count` fallible filters. A *probe* repeats the rewrite with a
+    /// larger budget, and counts the filters that it copies.
+    fn may_have_more_filters(&self, e: &Expr, count: usize) -> bool {
+        let may_test = |e: &Expr| as_test(e).is_some() || matches!(e.kind, ExprKind::CallBound(..));
+        if !reaches(&self.planner.written.model, e, &may_test) {
+            return false;
+        }
+
+        let mut probe = Self {
+            definitions: self.definitions.clone(),
+            loop_depth: self.loop_depth,
+            is_probe: true,
+            ..Self::new(self.planner)
+        };
+
+        let outer_budget = self.planner.budget.replace(PROBE_BUDGET);
+        probe.rewritten(e);
+        self.planner.budget.set(outer_budget);
+
+        probe.is_exhausted || probe.filter_count > count
+    }
+
     /// Runs `work` with a full budget, so that whether a test fails does not depend on the expressions before it.
     fn with_own_budget<T>(&mut self, work: impl FnOnce(&mut Self) -> T) -> T {
+        if self.is_probe {
+            return work(self);
+        }
+
         let outer_budget = self.planner.budget.replace(INLINING_BUDGET);
         let result = work(self);
         self.planner.budget.set(outer_budget);
@@ -144,21 +218,27 @@ impl Unfolder<'_, '_> {
     /// Rewrites `test` if it is a membership test of a named filter that can fail.
     fn unfolded_test(&mut self, test: &Expr) -> Option<Expr> {
         let planner = self.planner;
-        let (op @ (Op::In | Op::NotIn | Op::SubsetEq), [left, set]) = builtin(test)? else {
-            return None;
-        };
+        let (left, op, set) = as_test(test)?;
         let unfolded = self.unfold(set, Origin::Test)?;
         if !planner.is_pure(&unfolded.set) {
+            // A copy could repeat an effect.
+            self.warn(
+                test.span,
+                "this set prints, asserts or calls an operator constant, so it is not unfolded",
+            );
             return None;
         }
 
-        self.rewritten_count += 1;
+        self.filter_count += unfolded.filter_count;
 
         // A fallback cannot help if building the set never ends. The checker builds a constant too.
         let is_repeated = unfolded.origin < Origin::Name(self.loop_depth);
         let prefers_built = unfolded.origin == Origin::Constant
             || (is_repeated && !unfolded.is_testable && !unfolded.may_diverge);
-        if !prefers_built || !planner.is_pure(left) {
+
+        // A fallback repeats the written set, so nested ones double at each level.
+        let is_too_long = node_count(set) > INLINING_BUDGET;
+        if !prefers_built || is_too_long || !planner.is_pure(left) {
             return Some(planner.test(left.clone(), op, unfolded.set));
         }
 
@@ -199,11 +279,15 @@ impl Unfolder<'_, '_> {
     /// Returns the body of `call` with its tests rewritten, or `None` if it has no such test.
     fn inlined_tests(&mut self, call: &Expr) -> Option<Expr> {
         let planner = self.planner;
-        let (mut definitions, mut body) = planner.expand(call)?;
+        let Some((mut definitions, mut body)) = planner.expand(call) else {
+            self.is_exhausted = true;
+            return None;
+        };
+
         definitions.iter().for_each(|argument| self.enter(argument));
-        let earlier_count = self.rewritten_count;
+        let earlier_count = self.filter_count;
         self.visit(&mut body);
-        if self.rewritten_count == earlier_count {
+        if self.filter_count == earlier_count {
             return None;
         }
 
@@ -215,7 +299,7 @@ impl Unfolder<'_, '_> {
     /// leads to a fallible filter that a node would build.
     fn unfold(&mut self, set: &Expr, origin: Origin) -> Option<Unfolded> {
         let planner = self.planner;
-        if !matches!(planner.ty(set), Type::Set(_)) || planner.is_opaque(set) {
+        if !may_be_set(&planner.ty(set)) || planner.is_opaque(set) {
             return None;
         }
 
@@ -223,12 +307,23 @@ impl Unfolder<'_, '_> {
             ExprKind::Filter(..) => return self.unfold_filter(set, origin),
             ExprKind::Bound(name) => return self.unfold_name(*name, origin),
             ExprKind::Let(definitions, body) => (definitions.clone(), (**body).clone()),
-            _ => planner.expand(set)?,
+            _ => {
+                let callee = planner.inlinable(set)?;
+                let expanded = planner.expand(set);
+                self.is_exhausted |= expanded.is_none() && planner.may_be_filter(&callee.body);
+                expanded?
+            }
         };
 
+        let is_call = !matches!(set.kind, ExprKind::Let(..));
         let origin = match origin {
-            // The other rules inline such a call at the test.
-            Origin::Test if planner.symbolic_form(set, MAX_CALL_DEPTH).is_some() => origin,
+            Origin::Call | Origin::Test if planner.symbolic_form(set, MAX_CALL_DEPTH).is_some() => {
+                if is_call {
+                    Origin::Call
+                } else {
+                    origin
+                }
+            }
             _ if planner.is_constant_collection(set) => Origin::Constant,
             _ => origin.min(Origin::Name(self.loop_depth)),
         };
@@ -250,6 +345,7 @@ impl Unfolder<'_, '_> {
         let (value, inner) = self.definitions.get(&name)?;
         let origin = outer.min(*inner);
         if !self.planner.spend(node_count(value)) {
+            self.is_exhausted |= self.planner.may_be_filter(value);
             return None;
         }
 
@@ -274,6 +370,7 @@ impl Unfolder<'_, '_> {
                 origin,
                 is_testable: planner.is_testable(base),
                 may_diverge: false,
+                filter_count: 0,
             },
             None => return None,
         };
@@ -282,6 +379,24 @@ impl Unfolder<'_, '_> {
             origin: base.origin,
             is_testable: base.is_testable && planner.is_cheap(predicate),
             may_diverge: base.may_diverge || planner.may_diverge(predicate),
+            filter_count: base.filter_count + usize::from(can_fail),
         })
+    }
+}
+
+/// Returns `true` if a value of type `ty` can be a set. A filter has the type of its set, which may also be `Nil`.
+fn may_be_set(ty: &Type) -> bool {
+    match ty {
+        Type::Optional(_, payload) => may_be_set(payload),
+        Type::Kinds(_, kinds) => kinds.iter().any(may_be_set),
+        ty => matches!(ty, Type::Set(_) | Type::Value),
+    }
+}
+
+/// Splits a membership or subset test into its operands and its operator.
+fn as_test(e: &Expr) -> Option<(&Expr, Op, &Expr)> {
+    match builtin(e)? {
+        (op @ (Op::In | Op::NotIn | Op::SubsetEq), [left, set]) => Some((left, op, set)),
+        _ => None,
     }
 }
