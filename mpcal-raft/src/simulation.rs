@@ -495,7 +495,7 @@ mod tests {
             });
         }
 
-        // The upgraded majority has time to found the group at its own version, which would stop the old founder.
+        // The upgraded majority has time to found the group at its own version, which would shut out the old founder.
         let calls = history.clone();
         simulation.node("node 3", move || {
             let history = calls.clone();
@@ -511,7 +511,10 @@ mod tests {
         });
         run.outcome.unwrap();
 
-        let is_upgraded = |call: &Call<_>| call.client == 1 && call.returned.is_some();
-        assert!(history.lock().calls.iter().any(is_upgraded));
+        let calls = &history.lock().calls;
+        for id in NODES {
+            let is_answered = |call: &Call<_>| call.client == id && call.returned.is_some();
+            assert!(calls.iter().any(is_answered), "node {id} answered no call");
+        }
     }
 }
