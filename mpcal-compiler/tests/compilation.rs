@@ -14,6 +14,8 @@ mod inboxes;
 mod operator_types;
 #[path = "compilation/readable_rust.rs"]
 mod readable_rust;
+#[path = "compilation/tested_filters.rs"]
+mod tested_filters;
 #[path = "compilation/translations.rs"]
 mod translations;
 

@@ -68,7 +68,7 @@ fn npm(arguments: &str) -> Command {
 fn install_packages() -> Result<()> {
     let install = || run(&mut npm("ci --ignore-scripts --loglevel=error"));
 
-    // npm does not repeat a download whose connection is reset.
+    // One lost connection can fail the installation.
     install()
         .or_else(|_| install())
         .context("the run page needs Node.js 20.19 or later, and npm")

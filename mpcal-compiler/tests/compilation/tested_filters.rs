@@ -1,0 +1,118 @@
+//! The limits on unfolding a filter at a membership test, and the warning `built-filter`.
+
+use mpcal_compiler::{Compilation, Options, Source};
+
+/// A constant filter that fails at 0.
+const DIVISORS: &str = r"Divisors == {x \in 0..6 : \E y \in 1..2 : 6 \div x = y}";
+
+/// Compiles a step that evaluates `condition`. Returns the Rust, and `true` if it got the warning `built-filter`.
+fn compile(definitions: &str, condition: &str) -> (String, bool) {
+    let model = format!(
+        r"---- MODULE m ----
+EXTENDS Integers, FiniteSets, TLC
+{definitions}
+(* --mpcal m {{
+  archetype A() variables s = {{0, 1}}; k = 3; b = FALSE; {{ step: b := {condition}; }}
+  process (a = 1) == instance A();
+}} *)
+===="
+    );
+    let compilation = Compilation::new(Source::new("m.tla", model), &|_| None, Options::default());
+    let rust = compilation.rust().expect("the model is valid").to_owned();
+
+    let warnings = compilation.diagnostics();
+    (
+        rust,
+        warnings.iter().any(|found| found.code == "built-filter"),
+    )
+}
+
+#[test]
+fn nested_tests_of_a_fallible_filter_do_not_double_the_code() {
+    let size = |depth: usize| {
+        let nested = (0..depth).fold("n".to_owned(), |inner, _| {
+            format!(r"(IF {inner} \in Divisors THEN 3 ELSE 2)")
+        });
+        let (rust, _) = compile(
+            &format!("{DIVISORS}\nNested(n) == {nested}"),
+            "Nested(k) = 3",
+        );
+        rust.matches("or_else").count()
+    };
+
+    assert!(size(3) >= 3);
+    assert!(size(6) <= 2 * size(3));
+}
+
+#[test]
+fn nested_filters_of_a_fallible_constant_do_not_double_the_code() {
+    let size = |depth: usize| {
+        let nested = (0..depth).fold("> 0".to_owned(), |inner, level| {
+            format!(r"\in {{x{level} \in Divisors : x{level} {inner}}}")
+        });
+        compile(DIVISORS, &format!("k {nested}")).0.len()
+    };
+
+    assert!(size(12) < 3 * size(9));
+}
+
+#[test]
+fn only_a_tested_filter_that_can_fail_is_reported_as_built() {
+    let numbers: Vec<_> = (10..2000).map(|number| number.to_string()).collect();
+    let numbers = numbers.join(", ");
+    let definitions = format!(
+        r"CONSTANT IsValid(_)
+Valid(S) == {{x \in S : IsValid(x)}}
+Asserted(S) == {{x \in S : Assert(x > 0, 0)}}
+Short(S) == {{x \in S : 6 \div x > 1}}
+Long(S) == {{x \in S : 6 \div x \in {{{numbers}}}}}
+Total(S) == {{x \in S : x \in {{{numbers}}}}}
+Literal(n) == {{n, {numbers}}}
+Has(S, n) == n \in S
+LongHas(S, n) == n \in S \/ n \in {{{numbers}}}
+LongSize(S) == Cardinality(S) \in {{{numbers}}}
+Predicate(x) == 6 \div x \in {{{numbers}}}
+Split(S) == {{x \in S : Predicate(x)}}"
+    );
+
+    for (condition, is_reported) in [
+        (r"1 \in Long(s)", true),
+        (r"{1} \subseteq Short(Long(s))", true),
+        (r"LET all == Long(s) IN 1 \notin all", true),
+        ("Has(Long(s), 1)", true),
+        ("LongHas(Short(s), 1)", true),
+        (r"1 \in Asserted(s)", true),
+        (r"1 \in Valid(s)", true),
+        (r"1 \in Short(s)", false),
+        (r"1 \in Total(s)", false),
+        (r"1 \in Literal(2)", false),
+        (r"1 \in Split(s)", false),
+        ("Long(s) = {}", false),
+        ("LongSize(Short(s))", false),
+    ] {
+        assert_eq!(
+            compile(&definitions, condition).1,
+            is_reported,
+            "{condition}"
+        );
+    }
+}
+
+#[test]
+fn a_filter_is_unfolded_however_much_was_inlined_before_it() {
+    let calls_filter = |last: &str| {
+        let earlier = r"n \in Range(n) /\ ".repeat(600);
+        let definitions = format!(
+            r"Range(n) == 0..n
+Short(S) == {{x \in S : 6 \div x > 1}}
+Both(S, n) == {earlier} {last}"
+        );
+        let (rust, _) = compile(&definitions, "Both(s, 1)");
+
+        assert!(rust.contains(".range("), "the budget has not run out");
+        rust.contains(".short(")
+    };
+
+    assert!(calls_filter("Short(S) = S"));
+    assert!(!calls_filter(r"n \in Short(S)"));
+}
