@@ -102,6 +102,7 @@ pub(crate) fn plan(
         warnings: RefCell::default(),
         span: Cell::default(),
         budget: Cell::default(),
+        nested_budget: Cell::default(),
         is_in_process: Cell::new(false),
     };
     planner.find_divergence();
@@ -197,6 +198,8 @@ struct Planner<'m> {
     span: Cell<Span>,
     /// The rest of the current expression's [`INLINING_BUDGET`].
     budget: Cell<usize>,
+    /// The rest of the budget for [tested calls](Self::expose_tested_call), or `None` outside the test of one.
+    nested_budget: Cell<Option<usize>>,
     /// `true` in an archetype or procedure, where constant collections are cached.
     is_in_process: Cell<bool>,
 }

@@ -116,3 +116,45 @@ Both(S, n) == {earlier} {last}"
     assert!(calls_filter("Short(S) = S"));
     assert!(!calls_filter(r"n \in Short(S)"));
 }
+
+#[test]
+fn the_tests_inside_a_filter_do_not_make_it_too_long_to_unfold() {
+    let numbers: Vec<_> = (10..800).map(|number| number.to_string()).collect();
+    let numbers = numbers.join(", ");
+    let filter = r"{x \in s : 6 \div x > 1 /\ x \in Big(s, 1) /\ x \in Big(s, 2)}";
+    let definitions = format!(
+        r"Big(S, m) == {{x \in S : m \div x \notin {{{numbers}}}}}
+Good(s) == {filter}"
+    );
+
+    for condition in [
+        r"1 \in Good(s)".to_owned(),
+        r"{1} \subseteq Good(s)".to_owned(),
+        format!(r"LET good == {filter} IN 1 \in good"),
+        format!(r"LET Local(unused) == {filter} IN 1 \in Local(0)"),
+    ] {
+        let (rust, is_reported) = compile(&definitions, &condition);
+
+        assert!(!is_reported, "{condition}");
+        assert!(!rust.contains(".good("), "{condition}");
+        assert!(!rust.contains(".big("), "{condition}");
+    }
+}
+
+#[test]
+fn nested_tests_of_calls_do_not_double_the_code() {
+    let size = |depth: usize| {
+        let levels = (1..=depth).map(|level| {
+            let inner = format!("Level{}", level - 1);
+            format!(r"Level{level}(S) == {{x \in S : x \in {inner}(S) /\ -x \in {inner}(S)}}")
+        });
+        let levels = levels.collect::<Vec<_>>().join("\n");
+        let definitions = format!("Level0(S) == {{x \\in S : 6 \\div x > 1}}\n{levels}");
+        let (rust, is_reported) = compile(&definitions, &format!(r"k \in Level{depth}(s)"));
+
+        assert!(is_reported);
+        rust.len()
+    };
+
+    assert!(size(16) < 4 * size(12));
+}

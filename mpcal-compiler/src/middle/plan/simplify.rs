@@ -16,6 +16,9 @@ impl Planner<'_> {
             *e = canonical;
         }
 
+        let is_in_unfolded_test = self.nested_budget.get().is_some();
+        self.expose_tested_call(e);
+
         if let ExprKind::Let(definitions, body) = &mut e.kind {
             let definitions = std::mem::take(definitions);
             *e = self.simplify_let(definitions, (**body).clone(), Demand::Value);
@@ -24,6 +27,10 @@ impl Planner<'_> {
             if let Some(simpler) = self.simplify_node(e) {
                 *e = simpler;
             }
+        }
+
+        if !is_in_unfolded_test {
+            self.nested_budget.set(None);
         }
         self.span.set(outer_span);
     }

@@ -10,6 +10,9 @@
 //!
 //! If that would repeat a scan in a loop, the copy is only the fallback of a test of the built set. A filter that is too
 //! long to copy, or has effects, is built and gets the warning `built-filter`.
+//!
+//! A call at the test is unfolded only during simplification, from the outside in. In the first phase, the copy would
+//! lengthen the enclosing definition, which might then be too long to unfold itself.
 
 use std::collections::{HashMap, HashSet};
 
@@ -27,6 +30,9 @@ use crate::ir::types::Type;
 ///
 /// Its result is discarded, so this only limits the compiler's time.
 const PROBE_BUDGET: usize = 20 * INLINING_BUDGET;
+
+/// The number of nodes that one test and the tests inside it may copy from calls, whose number can be exponential.
+const NESTED_BUDGET: usize = 2 * INLINING_BUDGET;
 
 /// The place at which a node would build a set. The variants are ordered from the outermost place to the test.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -71,12 +77,38 @@ struct Unfolder<'p, 'm> {
     is_exhausted: bool,
     /// `true` if this traversal only counts filters, within one [`PROBE_BUDGET`].
     is_probe: bool,
+    /// `true` if this traversal rewrites the tests of [`Origin::Call`], and `false` if it rewrites all others.
+    unfolds_calls: bool,
 }
 
 impl Planner<'_> {
     /// Replaces the name of a fallible filter by its definition in each membership test of `e`.
     pub(super) fn expose_tested_filters(&self, e: &mut Expr) {
         Unfolder::new(self).visit(e);
+    }
+
+    /// Unfolds the right side of `e`, if `e` is a membership test of a call that returns a fallible filter.
+    ///
+    /// The first copy starts a [`NESTED_BUDGET`], which the caller ends after it has simplified `e`.
+    pub(super) fn expose_tested_call(&self, e: &mut Expr) {
+        if as_test(e).is_none() {
+            return;
+        }
+        let mut unfolder = Unfolder {
+            unfolds_calls: true,
+            ..Unfolder::new(self)
+        };
+
+        let available = self.nested_budget.get().unwrap_or(NESTED_BUDGET);
+        let limit = available.min(INLINING_BUDGET);
+        let outer_budget = self.budget.replace(limit);
+        let rewritten = unfolder.unfolded_test(e);
+        let spent = limit - self.budget.replace(outer_budget);
+
+        if rewritten.is_some() {
+            self.nested_budget.set(Some(available - spent));
+        }
+        unfolder.finish(e, rewritten, 0);
     }
 }
 
@@ -91,6 +123,7 @@ impl<'p, 'm> Unfolder<'p, 'm> {
             filter_count: 0,
             is_exhausted: false,
             is_probe: false,
+            unfolds_calls: false,
         }
     }
 
@@ -120,7 +153,13 @@ impl<'p, 'm> Unfolder<'p, 'm> {
         let outer_span = self.planner.span.replace(e.span);
         let earlier_count = self.filter_count;
         let rewritten = self.rewritten(e);
+        self.finish(e, rewritten, earlier_count);
+        self.planner.span.set(outer_span);
+    }
 
+    /// Replaces `e` by `rewritten`, and warns if the budget has left a filter to be built. `earlier_count` is the number
+    /// of filters that had been copied before.
+    fn finish(&mut self, e: &mut Expr, rewritten: Option<Expr>, earlier_count: usize) {
         // The checker does not share the budget, so it may pass a step at which the built filter stops a node.
         if !self.is_inlining
             && std::mem::take(&mut self.is_exhausted)
@@ -134,7 +173,6 @@ impl<'p, 'm> Unfolder<'p, 'm> {
             regions.inherit(rewritten.id, e.id);
             *e = rewritten;
         }
-        self.planner.span.set(outer_span);
     }
 
     /// Reports that the test or call at `span` leaves a fallible filter to be built.
@@ -167,6 +205,7 @@ impl<'p, 'm> Unfolder<'p, 'm> {
             definitions: self.definitions.clone(),
             loop_depth: self.loop_depth,
             is_probe: true,
+            unfolds_calls: self.unfolds_calls,
             ..Self::new(self.planner)
         };
 
@@ -220,6 +259,9 @@ impl<'p, 'm> Unfolder<'p, 'm> {
         let planner = self.planner;
         let (left, op, set) = as_test(test)?;
         let unfolded = self.unfold(set, Origin::Test)?;
+        if (unfolded.origin == Origin::Call) != self.unfolds_calls {
+            return None;
+        }
         if !planner.is_pure(&unfolded.set) {
             // A copy could repeat an effect.
             self.warn(
