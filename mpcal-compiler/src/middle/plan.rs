@@ -198,7 +198,7 @@ struct Planner<'m> {
     span: Cell<Span>,
     /// The rest of the current expression's [`INLINING_BUDGET`].
     budget: Cell<usize>,
-    /// The rest of the budget for [tested calls](Self::expose_tested_call), or `None` outside the test of one.
+    /// The rest of the budget for [tested calls](Self::expose_tested_call), or `None` outside an unfolded test.
     nested_budget: Cell<Option<usize>>,
     /// `true` in an archetype or procedure, where constant collections are cached.
     is_in_process: Cell<bool>,

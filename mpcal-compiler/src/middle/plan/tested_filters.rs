@@ -11,8 +11,8 @@
 //! If that would repeat a scan in a loop, the copy is only the fallback of a test of the built set. A filter that is too
 //! long to copy, or has effects, is built and gets the warning `built-filter`.
 //!
-//! A call at the test is unfolded only during simplification, from the outside in. In the first phase, the copy would
-//! lengthen the enclosing definition, which might then be too long to unfold itself.
+//! A filter of [`Origin::Call`] is unfolded only during simplification, from the outside in. In the first phase, its copy
+//! would lengthen the enclosing definition, which might then be too long to unfold itself.
 
 use std::collections::{HashMap, HashSet};
 
@@ -31,7 +31,8 @@ use crate::ir::types::Type;
 /// Its result is discarded, so this only limits the compiler's time.
 const PROBE_BUDGET: usize = 20 * INLINING_BUDGET;
 
-/// The number of nodes that one test and the tests inside it may copy from calls, whose number can be exponential.
+/// The number of nodes that a test of a call and its nested tests may copy in total. Nested calls can multiply
+/// exponentially.
 const NESTED_BUDGET: usize = 2 * INLINING_BUDGET;
 
 /// The place at which a node would build a set. The variants are ordered from the outermost place to the test.
@@ -87,7 +88,7 @@ impl Planner<'_> {
         Unfolder::new(self).visit(e);
     }
 
-    /// Unfolds the right side of `e`, if `e` is a membership test of a call that returns a fallible filter.
+    /// Unfolds the right side of `e`, if `e` tests membership in a fallible filter of [`Origin::Call`].
     ///
     /// The first copy starts a [`NESTED_BUDGET`], which the caller ends after it has simplified `e`.
     pub(super) fn expose_tested_call(&self, e: &mut Expr) {
