@@ -6,7 +6,8 @@
 //! 1. `library`, `folds` and `extrema` recognize built-in operators, recursive folds and `CHOOSE` by a key.
 //!    `tested_filters` replaces the name of a fallible filter by its definition in membership tests.
 //! 2. `simplify` keeps sets symbolic. It moves a set expression to its use (`inline`), and replaces the use by
-//!    operations on the set's operands (`membership`, `queries`, `updates`).
+//!    operations on the set's operands (`membership`, `queries`, `updates`). It also unfolds the tested filters that
+//!    the first phase leaves in a call.
 //! 3. `hoist` moves invariant scans out of loops.
 //! 4. `lower` limits each loop to the elements that can match (`ranges`), and gives each operation the type of its
 //!    stored collection (`coercions`).
@@ -64,6 +65,8 @@ pub(crate) use intrinsic::Intrinsic;
 pub(crate) use listed_names::ListedNames;
 
 /// The number of nodes that inlining may add to one expression, which keeps the output linear in the model.
+///
+/// Each test of a [fallible filter](tested_filters) has a budget of its own.
 const INLINING_BUDGET: usize = 1_500;
 
 /// A model whose expressions have been planned. Its declarations and their types are those of the written model.

@@ -158,3 +158,20 @@ fn nested_tests_of_calls_do_not_double_the_code() {
 
     assert!(size(16) < 4 * size(12));
 }
+
+#[test]
+fn the_tests_in_a_left_operand_have_their_own_budgets() {
+    let numbers: Vec<_> = (10..800).map(|number| number.to_string()).collect();
+    let definitions = format!(
+        r"Short(S) == {{x \in S : 6 \div x > 1}}
+Big(S, m) == {{x \in S : m \div x \notin {{{}}}}}",
+        numbers.join(", ")
+    );
+    let tests: Vec<_> = (1..=6).map(|m| format!(r"k \in Big(s, {m})")).collect();
+    let condition = format!(r"(IF {} THEN 1 ELSE 2) \in Short(s)", tests.join(r" /\ "));
+
+    let (rust, is_reported) = compile(&definitions, &condition);
+
+    assert!(!is_reported);
+    assert!(!rust.contains(".big("));
+}

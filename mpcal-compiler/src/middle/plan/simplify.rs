@@ -19,11 +19,22 @@ impl Planner<'_> {
         let is_in_unfolded_test = self.nested_budget.get().is_some();
         self.expose_tested_call(e);
 
+        // Nothing was copied into the left operand of an outermost test, so the tests there start their own budgets.
+        let mut deferred_budget = self.nested_budget.get().filter(|_| !is_in_unfolded_test);
+        if deferred_budget.is_some() {
+            self.nested_budget.set(None);
+        }
+
         if let ExprKind::Let(definitions, body) = &mut e.kind {
             let definitions = std::mem::take(definitions);
             *e = self.simplify_let(definitions, (**body).clone(), Demand::Value);
         } else {
-            e.each_child_mut(&mut |child| self.simplify(child));
+            e.each_child_mut(&mut |child| {
+                self.simplify(child);
+                if let Some(budget) = deferred_budget.take() {
+                    self.nested_budget.set(Some(budget));
+                }
+            });
             if let Some(simpler) = self.simplify_node(e) {
                 *e = simpler;
             }

@@ -31,8 +31,8 @@ use crate::ir::types::Type;
 /// Its result is discarded, so this only limits the compiler's time.
 const PROBE_BUDGET: usize = 20 * INLINING_BUDGET;
 
-/// The number of nodes that a test of a call and its nested tests may copy in total. Nested calls can multiply
-/// exponentially.
+/// The number of nodes that a test of a call and the tests in its set may copy in total. Nested calls can
+/// multiply exponentially.
 const NESTED_BUDGET: usize = 2 * INLINING_BUDGET;
 
 /// The place at which a node would build a set. The variants are ordered from the outermost place to the test.
