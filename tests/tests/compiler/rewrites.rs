@@ -5,7 +5,7 @@ use mpcal_tests::fuzz::FuzzOutcome;
 use mpcal_tests::tier::scale;
 
 /// Steps that a rewrite once got wrong.
-const REGRESSIONS: [&str; 48] = [
+const REGRESSIONS: [&str; 55] = [
     r"mixed := {x \in DOMAIN f : x /= j}; out := ToString(mixed)",
     r"out := ToString(\E x \in {y \in t : y = k \/ y = 6 \div j} : k \in DOMAIN f /\ x = f[k])",
     "mixed := LET Values(map) == Range(map) IN Values(f); out := ToString(mixed)",
@@ -65,6 +65,14 @@ const REGRESSIONS: [&str; 48] = [
     r"out := ToString(LET all == {x \in {1, 2} : Spin(x % 2) = 0} IN 2 \in all /\ \E y \in s : y > 99 /\ y = Cardinality(all))",
     r"out := ToString(Skips({x \in s : x > 9}, Spin(1)))",
     r"out := ToString(CHOOSE x \in {j} : \A y \in {j} : x = y \/ Spin(2 * x + 1) < Spin(2 * y + 1))",
+    // A test of the minima stops at a smaller element, before the one whose key fails or never ends.
+    r"out := ToString(2 \in {x \in {1, 2, 3} : \A y \in {1, 2, 3} : 6 \div (x - 3) >= 6 \div (y - 3)})",
+    r"out := ToString(LET all == t \cup {-9, -8, 9} IN {-8} \subseteq {x \in all : \A y \in all \ {x} : 60 \div (x - 9) > 60 \div (y - 9)})",
+    r"out := ToString(LET Best(set) == {x \in set : \A y \in set : x < y \/ (x = y /\ 6 \div x <= 6 \div y)} IN 2 \in Best({0, 2}))",
+    r"out := ToString(LET all == {x \in 1..3 : \A y \in 1..3 : 6 \div (x - 3) >= 6 \div (y - 3)} IN \A z \in s : z # 2 \/ z \notin all)",
+    r"out := ToString(LET all == {x \in 0..3 : 6 \div x > 0} IN 7 \in {x \in all : \A y \in all \ {x} : x % 2 < y % 2})",
+    r"out := ToString(LET Best(e) == {x \in 1..3 : (x < 3 \/ x > e) /\ \A y \in 1..3 : (y < 3 \/ y > e) => x <= y} IN 2 \in Best(6 \div j))",
+    r"out := ToString(2 \in {x \in 1..3 : \A y \in 1..3 : x + Spin(x \div 3) <= y + Spin(y \div 3)})",
 ];
 
 #[test]

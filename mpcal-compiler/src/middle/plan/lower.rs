@@ -66,6 +66,9 @@ impl Planner<'_> {
             let (name, set, predicate) = as_simple_loop(e)?;
             return self.ordered_extremum(name, set, predicate);
         }
+        if let ExprKind::Filter(..) = e.kind {
+            return self.built_minima(e);
+        }
         if let Some((Op::Cardinality, [filter])) = builtin(e) {
             return self.count_by_complement(filter);
         }

@@ -36,6 +36,13 @@ pub(super) struct Order {
     pub(super) may_diverge: bool,
 }
 
+impl Order {
+    /// Returns `true` if elements that tie are not minimal.
+    pub(super) fn is_unique(&self) -> bool {
+        self.on_ties == Some(false)
+    }
+}
+
 enum Formula {
     Constant(bool),
     /// A comparison of the key with this index.
