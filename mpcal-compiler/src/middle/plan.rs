@@ -3,7 +3,7 @@
 //! In: a typed model. Out: a [`Plan`], which the Rust back end and the cost analysis both read. Its trees use ordinary
 //! expressions and a few [intrinsics](Intrinsic). Each expression passes through these phases:
 //!
-//! 1. `library`, `folds` and `extrema` recognize built-in operators, recursive folds and `CHOOSE` by a key.
+//! 1. `library`, `folds`, `extrema` and `minima` recognize built-in operators, recursive folds and selections by a key.
 //!    `tested_filters` replaces the name of a fallible filter by its definition in membership tests.
 //! 2. `simplify` keeps sets symbolic. It moves a set expression to its use (`inline`), and replaces the use by
 //!    operations on the set's operands (`membership`, `queries`, `updates`). It also unfolds the tested filters that
@@ -37,6 +37,7 @@ mod library;
 mod listed_names;
 mod lower;
 mod membership;
+mod minima;
 mod orders;
 mod queries;
 mod ranges;

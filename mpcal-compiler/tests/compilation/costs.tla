@@ -133,6 +133,8 @@ Drain(left) == IF BagCardinality(left) = 0 THEN 0 ELSE 1 + Drain(left (-) SetToB
     testedMinimum: b := k \in {x \in copy.items : \A y \in copy.items : x * x <= y * y}; \* O(1)
     countedMinima: n := Cardinality({x \in copy.items : \A y \in copy.items : x * x <= y * y}); \* O(1)
     uniqueMinimum: s := {x \in copy.items : \A y \in copy.items \ {x} : x * x < y * y}; \* O(matches)
+    filteredMinima: s := {z \in {x \in copy.items : \A y \in copy.items : x * x <= y * y} : z > k}; \* O(matches)
+    searchedMinima: b := \E z \in copy.items : z \in {x \in copy.items : \A y \in copy.items : x * x <= y * y} /\ z > k; \* O(matches)
     recursiveKey: b := \E x \in s : x = Probe(q, k); \* O(calls(Probe))
     recursiveItem: b := \E e \in pairs : e[1] = k /\ e[2] = Probe(q, k); \* O(calls(Probe))
     recursiveArgument: s := LET Without(key) == {x \in s : x # key} IN Without(Probe(q, k)); \* O(calls(Probe))

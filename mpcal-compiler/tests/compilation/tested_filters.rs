@@ -175,3 +175,17 @@ Big(S, m) == {{x \in S : m \div x \notin {{{}}}}}",
     assert!(!is_reported);
     assert!(!rust.contains(".big("));
 }
+
+#[test]
+fn a_tested_operand_has_its_effect_once() {
+    let sets = [
+        r"{x \in s : x > 0}",
+        r"{x \in s : Assert(x > 0, 0)}",
+        r"s \cup {2}",
+        "Divisors",
+    ];
+    for set in sets {
+        let (rust, _) = compile(DIVISORS, &format!(r"Print(k, k) \in {set}"));
+        assert_eq!(rust.matches("rt::print_and").count(), 1, "{set}");
+    }
+}

@@ -5,7 +5,7 @@ use mpcal_tests::fuzz::FuzzOutcome;
 use mpcal_tests::tier::scale;
 
 /// Steps that a rewrite once got wrong.
-const REGRESSIONS: [&str; 55] = [
+const REGRESSIONS: [&str; 59] = [
     r"mixed := {x \in DOMAIN f : x /= j}; out := ToString(mixed)",
     r"out := ToString(\E x \in {y \in t : y = k \/ y = 6 \div j} : k \in DOMAIN f /\ x = f[k])",
     "mixed := LET Values(map) == Range(map) IN Values(f); out := ToString(mixed)",
@@ -73,6 +73,10 @@ const REGRESSIONS: [&str; 55] = [
     r"out := ToString(LET all == {x \in 0..3 : 6 \div x > 0} IN 7 \in {x \in all : \A y \in all \ {x} : x % 2 < y % 2})",
     r"out := ToString(LET Best(e) == {x \in 1..3 : (x < 3 \/ x > e) /\ \A y \in 1..3 : (y < 3 \/ y > e) => x <= y} IN 2 \in Best(6 \div j))",
     r"out := ToString(2 \in {x \in 1..3 : \A y \in 1..3 : x + Spin(x \div 3) <= y + Spin(y \div 3)})",
+    r"out := ToString(2 \in {x \in 1..2000000000 : \A y \in 1..2000000000 : x % 7 <= y % 7})",
+    r"out := ToString({1} \in {x \in SUBSET (1..40) : \A y \in SUBSET (1..40) : Cardinality(x) <= Cardinality(y)})",
+    r"out := ToString((IF Assert(TRUE, 0) THEN 2 ELSE 0) \in {x \in 1..3 : \A y \in 1..3 : 6 \div (x - 3) >= 6 \div (y - 3)})",
+    r"out := ToString((IF Assert(TRUE, 0) THEN {2} ELSE s) \subseteq {x \in 0..3 : 6 \div x > 0})",
 ];
 
 #[test]

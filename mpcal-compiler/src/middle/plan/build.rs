@@ -1,6 +1,6 @@
 //! Constructors of typed expressions.
 
-use super::terms::{as_attempt, builtin};
+use super::terms::builtin;
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
 use crate::base::symbol::Symbol;
@@ -145,7 +145,7 @@ impl Planner<'_> {
             }
         }
 
-        if let (Some(attempt), Some((_, [_, fallback]))) = (as_attempt(e), Intrinsic::of(e)) {
+        if let Some((Intrinsic::Try, [attempt, fallback])) = Intrinsic::of(e) {
             return self.or_else(self.not(attempt), self.not(fallback));
         }
 

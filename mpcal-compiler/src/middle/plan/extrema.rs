@@ -5,7 +5,7 @@
 
 use super::orders::Order;
 use super::terms::{
-    as_attempt, as_filter, as_simple_loop, builtin, conjuncts, is_name, is_same, mentions, Ranking,
+    as_filter, as_simple_loop, builtin, conjuncts, is_name, is_same, mentions, Ranking,
 };
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
@@ -14,18 +14,11 @@ use crate::ir::types::Type;
 use crate::syntax::ast::Quantifier;
 
 /// A predicate that selects the least elements among those that pass some guards.
-struct Minimality {
-    guards: Vec<Expr>,
+pub(super) struct Minimality {
+    pub(super) guards: Vec<Expr>,
     /// The written conjunct that compares the element with all others.
-    comparison: Expr,
-    order: Order,
-}
-
-impl Minimality {
-    /// Returns `true` if the written predicate evaluates every key of every element for a minimum.
-    fn evaluates_every_key(&self) -> bool {
-        self.order.is_strict && self.guards.is_empty()
-    }
+    pub(super) comparison: Expr,
+    pub(super) order: Order,
 }
 
 impl Planner<'_> {
@@ -69,7 +62,12 @@ impl Planner<'_> {
     }
 
     /// Splits a predicate that compares `x` with every element of `set`.
-    fn minimality(&self, x: BoundId, set: &Expr, predicate: &Expr) -> Option<Minimality> {
+    pub(super) fn minimality(
+        &self,
+        x: BoundId,
+        set: &Expr,
+        predicate: &Expr,
+    ) -> Option<Minimality> {
         let mut guards: Vec<_> = conjuncts(predicate).into_iter().cloned().collect();
         let mut last = guards.pop()?;
         if let Some(expanded) = self.expanded(&last) {
@@ -154,11 +152,7 @@ impl Planner<'_> {
             return None;
         }
         let planned = self.minimum(x, set, &minimality, order.is_unique());
-
-        // The written relation evaluates a later key only for a tie, so the key may be undefined for other elements.
-        let is_exact =
-            minimality.evaluates_every_key() || self.is_ranking_total(x, set, &minimality);
-        Some(if is_exact {
+        Some(if self.is_exact(x, set, &minimality) {
             planned
         } else {
             self.or_else(planned, self.copy(e))
@@ -166,82 +160,30 @@ impl Planner<'_> {
     }
 
     /// Returns the search for the first minimal element. If `is_unique`, it fails for a tie.
-    fn minimum(&self, x: BoundId, set: &Expr, minimality: &Minimality, is_unique: bool) -> Expr {
+    pub(super) fn minimum(
+        &self,
+        x: BoundId,
+        set: &Expr,
+        minimality: &Minimality,
+        is_unique: bool,
+    ) -> Expr {
         let mut tests = minimality.guards.clone();
         tests.push(self.least(minimality.order.keys.clone(), is_unique));
         self.choose(x, set.clone(), self.and(tests))
     }
 
-    /// Returns `true` if no key or guard can fail, apart from the lazy arguments that the guards use.
-    fn is_ranking_total(&self, x: BoundId, set: &Expr, minimality: &Minimality) -> bool {
-        let keys = || minimality.order.keys.iter().map(|(key, _)| key);
-        !keys().any(|key| self.uses_argument(key))
-            && keys()
-                .chain(&minimality.guards)
-                .all(|e| self.is_total_in(e, &[(x, set)]))
-    }
-
-    /// Plans the set of all minimal elements, as a filter that compares each element with the first of them.
+    /// Returns `true` if the search for a minimum fails only where testing every element of `set` would.
     ///
-    /// The filter may only be tested. The written test stops at the first smaller element, whereas the search for a
-    /// minimum evaluates every key. So the result must stay a filter, and a fallback must be inside its predicate.
-    fn minima(&self, x: BoundId, set: &Expr, minimality: &Minimality) -> Option<Expr> {
+    /// The written relation evaluates a later key only for a tie, so the key may be undefined for other elements.
+    pub(super) fn is_exact(&self, x: BoundId, set: &Expr, minimality: &Minimality) -> bool {
         let Minimality { guards, order, .. } = minimality;
         let keys = || order.keys.iter().map(|(key, _)| key);
-        if keys().chain(guards).any(|e| self.may_diverge(e)) {
-            return None;
-        }
+        let has_argument = keys().any(|key| self.uses_argument(key));
+        let is_total = keys()
+            .chain(guards)
+            .all(|e| self.is_total_in(e, &[(x, set)]));
 
-        // The definitions are lazy, because the set may be empty.
-        let mut definitions = Vec::new();
-        let first = self.copy(&self.minimum(x, set, minimality, false));
-        let best = self.define("best", first, &mut definitions);
-        let is_tied =
-            |key: &Expr| self.test(key.clone(), Op::Equal, self.substituted(key, x, &best));
-        let mut tests: Vec<_> = keys().map(is_tied).collect();
-
-        let guarded =
-            |tests: &[Expr]| self.filter(x, set.clone(), self.and([&guards[..], tests].concat()));
-        if order.is_unique() {
-            let tied = self.define("tied", self.copy(&guarded(&tests)), &mut definitions);
-            tests.push(self.test(self.cardinality(tied), Op::Equal, self.integer(1)));
-        }
-
-        let is_exact = self.is_ranking_total(x, set, minimality)
-            && guards.iter().all(|guard| self.evaluates_arguments(guard));
-        if !is_exact {
-            tests = vec![self.or_else(self.and(tests), self.copy(&minimality.comparison))];
-        }
-        Some(self.let_in(definitions, guarded(&tests)))
-    }
-
-    /// Moves the fallback of [`minima`](Self::minima) around a filter that is built, so that an index can find the ties.
-    pub(super) fn built_minima(&self, e: &Expr) -> Option<Expr> {
-        let (x, set, predicate) = as_filter(e)?;
-        let mut guards: Vec<_> = conjuncts(predicate).into_iter().cloned().collect();
-        let last = guards.pop()?;
-        let (Intrinsic::Try, [ties, comparison]) = Intrinsic::of(&last)? else {
-            return None;
-        };
-        if as_attempt(&last).is_some() || !self.is_pure(e) {
-            return None;
-        }
-
-        let guarded = |test: &Expr| {
-            let tests = guards.iter().chain([test]).cloned().collect();
-            self.filter(x, set.clone(), self.and(tests))
-        };
-
-        // Building the written filter would evaluate every key too.
-        let is_exact = guards.is_empty()
-            && self
-                .minimality(x, set, comparison)
-                .is_some_and(|minimality| minimality.evaluates_every_key());
-        Some(if is_exact {
-            guarded(ties)
-        } else {
-            self.or_else(guarded(ties), self.copy(&guarded(comparison)))
-        })
+        (order.is_strict && guards.is_empty()) || (is_total && !has_argument)
     }
 
     /// Plans a `SortSeq` whose comparison is an order. For any other relation, the result depends on TLC's algorithm.

@@ -26,7 +26,7 @@ use crate::ir::types::Type;
 use crate::syntax::ast::Quantifier;
 
 /// The size of the largest loop that gets an index. The fallback doubles it, and loops can be nested.
-const MAX_LOOP_NODES: usize = 300;
+pub(super) const MAX_LOOP_NODES: usize = 300;
 
 impl Planner<'_> {
     /// Rewrites the loops of the planned operators and of `normal`.

@@ -258,7 +258,8 @@ impl Planner<'_> {
         }
     }
 
-    fn named_stream(&self, name: &Expr) -> Option<Expr> {
+    /// Returns the streamed set that `name` stands for.
+    pub(super) fn named_stream(&self, name: &Expr) -> Option<Expr> {
         if !matches!(&name.kind, ExprKind::Call(_, arguments) if arguments.is_empty()) {
             return None;
         }

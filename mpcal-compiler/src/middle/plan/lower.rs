@@ -62,12 +62,12 @@ impl Planner<'_> {
         if let Some(guarded) = self.with_evaluated_key(e) {
             return Some(guarded);
         }
+        if let Some(indexable) = self.built_minima(e).or_else(|| self.with_outer_fallback(e)) {
+            return Some(indexable);
+        }
         if let ExprKind::Choose(..) = e.kind {
             let (name, set, predicate) = as_simple_loop(e)?;
             return self.ordered_extremum(name, set, predicate);
-        }
-        if let ExprKind::Filter(..) = e.kind {
-            return self.built_minima(e);
         }
         if let Some((Op::Cardinality, [filter])) = builtin(e) {
             return self.count_by_complement(filter);

@@ -1,6 +1,6 @@
 //! The bottom-up traversal that hands each use of a set to its rule.
 
-use super::inline::Demand;
+use super::inline::{Demand, MAX_CALL_DEPTH};
 use super::membership::Mismatch;
 use super::terms::{as_emptiness_test, as_loop, as_loop_mut, as_simple_loop, builtin, mirrored};
 use super::{Intrinsic, Planner};
@@ -194,6 +194,9 @@ impl Planner<'_> {
         };
         let has_plan = || operands.iter().any(|set| self.is_planned(set)) && self.is_pure(e);
         match (op, operands) {
+            (Op::In | Op::NotIn | Op::SubsetEq, [left, set]) if !self.is_pure(left) => {
+                self.with_evaluated_operand(left, op, set)
+            }
             (Op::In | Op::NotIn, [element, set]) if has_plan() => {
                 let test = self.member(element, set.clone(), Mismatch::Fails);
                 Some(self.not_if(op == Op::NotIn, test))
@@ -215,5 +218,17 @@ impl Planner<'_> {
             }
             _ => None,
         }
+    }
+
+    /// Evaluates the left side of a test first, because a test of a symbolic set may repeat it and its effects.
+    fn with_evaluated_operand(&self, left: &Expr, op: Op, set: &Expr) -> Option<Expr> {
+        if self.is_view(&self.symbolic_form(set, MAX_CALL_DEPTH)?) {
+            return None;
+        }
+
+        let mut definitions = Vec::new();
+        let left = self.evaluate("tested", left.clone(), &mut definitions);
+        let test = self.test(left, op, set.clone());
+        Some(self.let_in(definitions, self.simplify_node(&test).unwrap_or(test)))
     }
 }
