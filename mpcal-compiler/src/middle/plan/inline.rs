@@ -64,6 +64,10 @@ impl Planner<'_> {
             ..needs(Demand::Value)
         };
 
+        // A fallback is rare, so its scans are no reason to build a set.
+        if let Some([attempt, _]) = self.as_shortcut(e) {
+            return self.find_uses(attempt, name, context, found);
+        }
         if let Some((set, _)) = as_emptiness_test(e) {
             return self.find_uses(set, name, needs(Demand::Emptiness), found);
         }

@@ -96,7 +96,7 @@ impl Planner<'_> {
 
     /// Splits a test with a fallback that scans. The fallback then decides like the attempt wherever both succeed,
     /// which a constant one need not.
-    fn as_shortcut<'e>(&self, test: &'e Expr) -> Option<[&'e Expr; 2]> {
+    pub(super) fn as_shortcut<'e>(&self, test: &'e Expr) -> Option<[&'e Expr; 2]> {
         let (Intrinsic::Try, [attempt, fallback]) = Intrinsic::of(test)? else {
             return None;
         };
