@@ -183,9 +183,22 @@ fn a_tested_operand_has_its_effect_once() {
         r"{x \in s : Assert(x > 0, 0)}",
         r"s \cup {2}",
         "Divisors",
+        "{1, 2, 3}",
+        "{}",
+        "Int",
     ];
     for set in sets {
         let (rust, _) = compile(DIVISORS, &format!(r"Print(k, k) \in {set}"));
         assert_eq!(rust.matches("rt::print_and").count(), 1, "{set}");
     }
+}
+
+#[test]
+fn a_subset_with_an_effect_is_looked_up_in_a_domain_of_another_type() {
+    let definitions = r#"Ids(n) == Print(n, {n})
+Table(n) == [x \in {"a", n} |-> 0]"#;
+
+    let (rust, _) = compile(definitions, r"Ids(k) \subseteq DOMAIN Table(k)");
+
+    assert!(!rust.contains("rt::domain("), "{rust}");
 }

@@ -194,8 +194,10 @@ impl Planner<'_> {
         };
         let has_plan = || operands.iter().any(|set| self.is_planned(set)) && self.is_pure(e);
         match (op, operands) {
-            (Op::In | Op::NotIn | Op::SubsetEq, [left, set]) if !self.is_pure(left) => {
-                self.with_evaluated_operand(left, op, set)
+            (Op::In | Op::NotIn | Op::SubsetEq, [left, set])
+                if !self.is_pure(left) && self.is_tested_by_parts(set) =>
+            {
+                Some(self.with_evaluated_operand(left, op, set))
             }
             (Op::In | Op::NotIn, [element, set]) if has_plan() => {
                 let test = self.member(element, set.clone(), Mismatch::Fails);
@@ -220,15 +222,19 @@ impl Planner<'_> {
         }
     }
 
-    /// Evaluates the left side of a test first, because a test of a symbolic set may repeat it and its effects.
-    fn with_evaluated_operand(&self, left: &Expr, op: Op, set: &Expr) -> Option<Expr> {
-        if self.is_view(&self.symbolic_form(set, MAX_CALL_DEPTH)?) {
-            return None;
-        }
+    /// Returns `true` if a test of `set` may use its left side once for each item or operand, and so not exactly once.
+    fn is_tested_by_parts(&self, set: &Expr) -> bool {
+        matches!(set.kind, ExprKind::Set(_))
+            || self
+                .symbolic_form(set, MAX_CALL_DEPTH)
+                .is_some_and(|form| !self.is_view(&form))
+    }
 
+    /// Evaluates the left side of a test first, so that its effects happen once.
+    fn with_evaluated_operand(&self, left: &Expr, op: Op, set: &Expr) -> Expr {
         let mut definitions = Vec::new();
         let left = self.evaluate("tested", left.clone(), &mut definitions);
         let test = self.test(left, op, set.clone());
-        Some(self.let_in(definitions, self.simplify_node(&test).unwrap_or(test)))
+        self.let_in(definitions, self.simplify_node(&test).unwrap_or(test))
     }
 }
