@@ -70,7 +70,11 @@ fn starts_with_filter(text: &str) -> bool {
     });
     let operand = &text[..end.unwrap_or(text.len())];
 
-    let is_filter = |set: &str| set.split(' ').nth(1) == Some("\\in");
+    // A filter binds a name or a pair of names.
+    let is_filter = |set: &str| {
+        let pattern_words = if set.starts_with("<<") { 2 } else { 1 };
+        set.split(' ').nth(pattern_words) == Some("\\in")
+    };
     operand.contains("Above(") || operand.split('{').skip(1).any(is_filter)
 }
 
