@@ -7,6 +7,10 @@ const DIVISORS: &str = r"Divisors == {x \in 0..6 : \E y \in 1..2 : 6 \div x = y}
 
 /// Compiles a step that evaluates `condition`. Returns the Rust, and `true` if it got the warning `built-filter`.
 fn compile(definitions: &str, condition: &str) -> (String, bool) {
+    compile_with(definitions, condition, Options::default())
+}
+
+fn compile_with(definitions: &str, condition: &str, options: Options) -> (String, bool) {
     let model = format!(
         r"---- MODULE m ----
 EXTENDS Integers, FiniteSets, TLC
@@ -17,7 +21,7 @@ EXTENDS Integers, FiniteSets, TLC
 }} *)
 ===="
     );
-    let compilation = Compilation::new(Source::new("m.tla", model), &|_| None, Options::default());
+    let compilation = Compilation::new(Source::new("m.tla", model), &|_| None, options);
     let rust = compilation.rust().expect("the model is valid").to_owned();
 
     let warnings = compilation.diagnostics();
@@ -176,6 +180,16 @@ Big(S, m) == {{x \in S : m \div x \notin {{{}}}}}",
     assert!(!rust.contains(".big("));
 }
 
+/// Returns the options of each kind of generated code.
+fn modes() -> [Options; 4] {
+    let flags = [(false, false), (true, false), (false, true), (true, true)];
+    flags.map(|(untyped, unoptimized)| Options {
+        untyped,
+        unoptimized,
+        ..Options::default()
+    })
+}
+
 #[test]
 fn a_tested_operand_has_its_effect_once() {
     let sets = [
@@ -184,12 +198,34 @@ fn a_tested_operand_has_its_effect_once() {
         r"s \cup {2}",
         "Divisors",
         "{1, 2, 3}",
-        "{}",
-        "Int",
     ];
-    for set in sets {
-        let (rust, _) = compile(DIVISORS, &format!(r"Print(k, k) \in {set}"));
-        assert_eq!(rust.matches("rt::print_and").count(), 1, "{set}");
+    for options in modes() {
+        for set in sets {
+            let tests = [
+                format!(r"Print(k, k) \in {set}"),
+                format!(r"LET Shown(n) == Print(n, n) IN Shown(k) \in {set}"),
+            ];
+            let [direct, local] =
+                tests.map(|test| compile_with(DIVISORS, &test, options.clone()).0);
+
+            assert_eq!(direct.matches("rt::print_and").count(), 1, "{direct}");
+            assert_eq!(local.matches("rt::print_and").count(), 1, "{local}");
+            assert!(local.matches("shown(").count() <= 1, "{local}");
+        }
+    }
+}
+
+#[test]
+fn a_test_that_the_types_decide_cannot_fail() {
+    for options in modes().into_iter().filter(|options| !options.untyped) {
+        for set in ["Int", "{}", r"Int \cup {}"] {
+            let definition = format!(r"Accepts(n) == Print(n, 6 \div n) \in {set}");
+
+            let (rust, _) = compile_with(&definition, "Accepts(k)", options.clone());
+
+            assert!(rust.contains("n: i64) -> bool"), "{rust}");
+            assert!(!rust.contains("rt::infallible"), "{rust}");
+        }
     }
 }
 

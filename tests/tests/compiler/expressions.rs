@@ -81,3 +81,15 @@ fn edge_cases_match_tlc() {
         different.join("\n")
     );
 }
+
+#[test]
+fn generated_rust_tests_an_operand_with_an_effect() {
+    let test = r#"<<Print(0, 2) \in {1, 2}, Print(0, 3) \in {1} \cup {x \in 1..4 : x > 3}, Print(0, 1) \in {},
+        Print(0, <<"a">>) \in {<<>>, <<"a">>}, LET Half(n) == n \div 2 IN Half(8) \in {x \in Nat : Half(x) \in {2, 3}}>>"#;
+
+    // The first copy is also compiled untyped, and the second unoptimized.
+    let values = fuzz::evaluate_compiled(&[], &[test.to_owned(), test.to_owned()]);
+
+    let expected = Ok("<<TRUE, FALSE, FALSE, TRUE, TRUE>>".to_owned());
+    assert_eq!(values, [expected.clone(), expected]);
+}

@@ -3,8 +3,14 @@
 //! Values of the same comparable type use Rust's `==` and `contains`. Other values are converted to the dynamic `Value`
 //! and compared by the runtime, which fails where TLC does.
 
+use std::collections::HashSet;
+
+use quote::ToTokens;
+
+use super::analysis::opaque_sets::testable;
+use super::analysis::uses::is_pure;
 use super::code::{Code, Scope, ValueCategory};
-use super::expression::{rust, Precedence, Rust, TemplatePart};
+use super::expression::{mentions_local, rust, Precedence, Rust, TemplatePart};
 use super::loops::Keyed;
 use super::names::ident;
 use super::Emitter;
@@ -117,6 +123,14 @@ impl Emitter<'_> {
     /// Generates `x \in set`, without enumerating the set where its syntax allows a direct test.
     pub(super) fn membership(&self, x: &Expr, set: &Expr, s: &Scope) -> Rust {
         let code = self.code(x, None, s);
+        if code.slot.is_none()
+            && !self.is_for_signatures
+            && self.is_tested_by_parts(set)
+            && self.may_have_effect(x)
+        {
+            return self.evaluated_membership(x, code, set, s);
+        }
+
         let Some(slot) = code.slot.filter(|_| !self.may_contain_unassigned(set, s)) else {
             return self.value_membership(x, set, s);
         };
@@ -135,6 +149,41 @@ impl Emitter<'_> {
         let unassigned = self.unassigned_membership(set, s);
         rust!(match &#slot { rt::Slot::Value(#pattern) => #test, rt::Slot::Uninit => #unassigned })
             .at(Precedence::Block)
+    }
+
+    /// Returns `true` if the test of `set` may use its left side more than once.
+    fn is_tested_by_parts(&self, set: &Expr) -> bool {
+        matches!(set.kind, ExprKind::Filter(..) | ExprKind::Set(_))
+            || matches!(builtin(set), Some((Op::Union, _)))
+            || testable(self.model, set).is_some()
+    }
+
+    /// Returns `true` if `e` has an effect, or calls a local operator or an operator parameter, which may have one.
+    fn may_have_effect(&self, e: &Expr) -> bool {
+        e.any(&mut |e| matches!(e.kind, ExprKind::CallBound(..)))
+            || !is_pure(self.model, e, &mut HashSet::new())
+    }
+
+    /// Generates `x \in set` with `code`, the code of `x`, evaluated first, so that its effects happen once.
+    fn evaluated_membership(&self, x: &Expr, code: Code, set: &Expr, s: &Scope) -> Rust {
+        let name = self.fresh_temporary("operand", s);
+        let mut inner = s.clone();
+        let bound = inner.new_bound();
+        inner.bind(bound, &name, ValueCategory::Ref, code.ty.clone());
+
+        let operand = Expr {
+            id: x.id,
+            kind: ExprKind::Bound(bound),
+            span: x.span,
+        };
+        let test = self.value_membership(&operand, set, &inner);
+
+        // A test that ignores its operand cannot fail, and the public signatures of operators depend on that.
+        if !mentions_local(&test.to_token_stream(), &name) {
+            return test;
+        }
+        let value = code.into_ref();
+        rust!({ let #name = #value; #test }).at(Precedence::Block)
     }
 
     /// Generates `defaultInitValue \in set`, which is false unless the set's type allows any model value.

@@ -5,6 +5,7 @@ use super::membership::Mismatch;
 use super::terms::{as_emptiness_test, as_loop, as_loop_mut, as_simple_loop, builtin, mirrored};
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
+use crate::ir::production::constants_of;
 use crate::ir::resolved::{Binding, Expr, ExprKind};
 use crate::ir::types::Type;
 use crate::syntax::ast::Quantifier;
@@ -195,7 +196,7 @@ impl Planner<'_> {
         let has_plan = || operands.iter().any(|set| self.is_planned(set)) && self.is_pure(e);
         match (op, operands) {
             (Op::In | Op::NotIn | Op::SubsetEq, [left, set])
-                if !self.is_pure(left) && self.is_tested_by_parts(set) =>
+                if !self.is_pure(left) && self.needs_evaluated_operand(left, op, set) =>
             {
                 Some(self.with_evaluated_operand(left, op, set))
             }
@@ -222,12 +223,22 @@ impl Planner<'_> {
         }
     }
 
-    /// Returns `true` if a test of `set` may use its left side once for each item or operand, and so not exactly once.
-    fn is_tested_by_parts(&self, set: &Expr) -> bool {
-        matches!(set.kind, ExprKind::Set(_))
-            || self
-                .symbolic_form(set, MAX_CALL_DEPTH)
-                .is_some_and(|form| !self.is_view(&form))
+    /// Returns `true` if the test has a plan that may repeat its left side, or interleave it with the right one.
+    fn needs_evaluated_operand(&self, left: &Expr, op: Op, set: &Expr) -> bool {
+        let is_symbolic = self
+            .symbolic_form(set, MAX_CALL_DEPTH)
+            .is_some_and(|form| !self.is_view(&form));
+        if op == Op::SubsetEq {
+            return is_symbolic || self.ty(left) != self.ty(set);
+        }
+
+        // The written test of such a set may skip its left side. Evaluating that could add a failure, which the
+        // signature of the enclosing operator does not allow.
+        let model = &self.written.model;
+        let is_opaque = |id| model.opaque_type(id).is_some();
+        is_symbolic
+            && !is_decided_by_type(set)
+            && !constants_of(model, vec![set]).into_iter().any(is_opaque)
     }
 
     /// Evaluates the left side of a test first, so that its effects happen once.
@@ -236,5 +247,14 @@ impl Planner<'_> {
         let left = self.evaluate("tested", left.clone(), &mut definitions);
         let test = self.test(left, op, set.clone());
         self.let_in(definitions, self.simplify_node(&test).unwrap_or(test))
+    }
+}
+
+/// Returns `true` if the type of an element can decide its membership in `set`.
+fn is_decided_by_type(set: &Expr) -> bool {
+    match builtin(set) {
+        Some((Op::Union, operands)) => operands.iter().all(is_decided_by_type),
+        Some((op, _)) => matches!(op, Op::Int | Op::Boolean | Op::String),
+        None => matches!(&set.kind, ExprKind::Set(items) if items.is_empty()),
     }
 }
