@@ -150,7 +150,11 @@ impl TranslationComparison<'_> {
         if actual_outcome == "unfinished" {
             return Verdict::TooLarge;
         }
-        if actual.0.is_empty() {
+
+        // The time limit can kill TLC after it has reported a violation, and before it has flushed its dump.
+        let has_same_violation =
+            actual_outcome == expected_outcome && !matches!(actual_outcome, "none" | "evaluation");
+        if actual.0.is_empty() && !has_same_violation {
             return Verdict::Broken(format!("{output}\n{}", region(&ours.join(file))));
         }
         // A search that stops at an error has visited an arbitrary subset of the states, so they are not compared.
