@@ -229,6 +229,31 @@ fn a_test_that_the_types_decide_cannot_fail() {
     }
 }
 
+/// The expected results are those of 0.1.4.
+#[test]
+fn an_operand_with_an_effect_keeps_the_unoptimized_signature() {
+    let options = Options {
+        unoptimized: true,
+        configuration: Some(Source::new("m.cfg", "CONSTANT Nil = Nil")),
+        ..Options::default()
+    };
+    for (test, result) in [
+        (r"<<Print(0, n), 2>> \in {<<Nil, 2>>, <<1, 2>>}", "bool"),
+        (r"{Print(0, n)} \in {{Nil}, {1}}", "bool"),
+        (
+            r"<<Print(0, n), 2>> \in {<<Nil>>, <<1, 2>>}",
+            "rt::Eval<bool>",
+        ),
+    ] {
+        let definitions = format!("CONSTANT Nil\nKnown(n) == {test}");
+
+        let (rust, _) = compile_with(&definitions, "Known(k)", options.clone());
+
+        let signature = format!("fn known(&self, n: i64) -> {result} {{");
+        assert!(rust.contains(&signature), "{rust}");
+    }
+}
+
 #[test]
 fn a_subset_with_an_effect_is_looked_up_in_a_domain_of_another_type() {
     let definitions = r#"Ids(n) == Print(n, {n})

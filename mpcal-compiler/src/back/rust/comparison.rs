@@ -183,7 +183,19 @@ impl Emitter<'_> {
             return test;
         }
         let value = code.into_ref();
-        rust!({ let #name = #value; #test }).at(Precedence::Block)
+        let evaluated = rust!({ let #name = #value; #test }).at(Precedence::Block);
+        if !self.flags.unoptimized {
+            return evaluated;
+        }
+
+        // In an unoptimized module, an operator returns a `Result` if its code can fail. A bound operand may need other
+        // conversions than one that is built in the type of the elements, which must not change a released signature.
+        let repeated = self.value_membership(x, set, s);
+        if repeated.fails() == evaluated.fails() {
+            evaluated
+        } else {
+            repeated
+        }
     }
 
     /// Generates `defaultInitValue \in set`, which is false unless the set's type allows any model value.
