@@ -122,7 +122,7 @@ enum Task {
     Semver,
     /// Lint and type-check the run page, check that its bundle is up to date, and run its browser tests
     ///
-    /// Needs Node.js 20.19 or later, npm, and Chromium on the PATH or in the variable CHROMIUM. Without a subcommand,
+    /// Needs Node.js 26 or later, npm, and Chromium on the PATH or in the variable CHROMIUM. Without a subcommand,
     /// runs both subcommands and builds what the tests need.
     Page(page::Page),
     /// Redraw the pictures in the README

@@ -71,7 +71,7 @@ fn install_packages() -> Result<()> {
     // One lost connection can fail the installation.
     install()
         .or_else(|_| install())
-        .context("the run page needs Node.js 20.19 or later, and npm")
+        .context("the run page needs Node.js 26 or later, and npm")
 }
 
 fn build_command() -> Result<PathBuf> {

@@ -13,4 +13,4 @@ runs:
         python-version: "3.12"
     - uses: actions/setup-node@v5
       with:
-        node-version: "22"
+        node-version: "26"

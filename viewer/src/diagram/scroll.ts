@@ -24,7 +24,7 @@ interface Window {
 }
 
 /** Returns the rows to render in `scroller`, and scrolls to the row `selected` whenever it changes. */
-export function useWindow(scroller: RefObject<HTMLElement>, rowCount: number, selected: number): Window {
+export function useWindow(scroller: RefObject<HTMLElement | null>, rowCount: number, selected: number): Window {
     const [scrollTop, setScrollTop] = useState(0);
     const [[viewportWidth, viewportHeight], setSize] = useState([0, 0]);
     const total = rowCount * ROW_HEIGHT;
