@@ -404,7 +404,7 @@ impl Planner<'_> {
         });
         let mut reported = BTreeSet::new();
 
-        for bound in choices.flat_map(|node| node.operands.chunks_exact(2)) {
+        for bound in choices.flat_map(|node| node.operands.as_chunks::<2>().0) {
             let sort = classifier.inference.sorts.root(bound[0]);
             let Some(set) = graph
                 .constant(bound[1])

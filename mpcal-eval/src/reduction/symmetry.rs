@@ -115,7 +115,9 @@ impl Symmetry {
             if is_quantifier
                 && node
                     .operands
-                    .chunks_exact(2)
+                    .as_chunks::<2>()
+                    .0
+                    .iter()
                     .any(|bound| index(bound[0]) != FIXED)
             {
                 quantifiers.insert(node.location);

@@ -17,7 +17,7 @@ const NO_OUTPUT: [u8; 2] = [RESERVED, 0];
 
 /// An output, or the reason why it cannot be encoded. It is stored as a byte string, like [`Encoded`].
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct EncodedOutput(SmallVec<[u8; 16]>);
+pub(crate) struct EncodedOutput(SmallVec<u8, 16>);
 
 impl EncodedOutput {
     /// Encodes `output`. Its command is committed, so only the caller gets an error, from [`decode`](Self::decode).
@@ -44,7 +44,7 @@ impl EncodedOutput {
 impl Clone for EncodedOutput {
     fn clone(&self) -> Self {
         // The derived method would copy a large output byte by byte.
-        Self(SmallVec::from_slice(self))
+        Self(SmallVec::from(&self[..]))
     }
 }
 
@@ -65,7 +65,7 @@ impl Deref for EncodedOutput {
 impl Write for EncodedOutput {
     #[inline]
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0.extend_from_slice(bytes);
+        self.0.extend_from_slice_copy(bytes);
         Ok(bytes.len())
     }
 

@@ -29,7 +29,7 @@ const CONFLICTING_ENTRY: (i64, i64) = (i64::MAX / 2, -1);
 type Key = (i64, i64, i64);
 /// The durable variable that holds the ids.
 pub type StoredIds = Durable<Function<Key, i64>>;
-type Terms = SmallVec<[i64; 4]>;
+type Terms = SmallVec<i64, 4>;
 
 /// The fields of an `AppendEntries` that name terms.
 pub struct Append<'a> {
@@ -50,7 +50,7 @@ impl Append<'_> {
         let landmarks = self.held.iter().take_while(|(key, _)| *key < 0);
         let mut terms: Terms = landmarks.map(|(_, term)| *term).collect();
         terms.extend([self.term, *self.previous_term]);
-        terms.extend_from_slice(&self.earlier_terms);
+        terms.extend_from_slice_copy(&self.earlier_terms);
 
         terms.sort_unstable();
         terms.dedup();
@@ -64,9 +64,9 @@ impl Append<'_> {
     }
 
     /// Removes the ids from `held`, and returns each with its term.
-    fn take_ids(&mut self) -> SmallVec<[(i64, i64); 4]> {
+    fn take_ids(&mut self) -> SmallVec<(i64, i64), 4> {
         let tagged = self.held.iter().filter(|(key, id)| *key > 0 && **id < 0);
-        let ids: SmallVec<_> = tagged.map(|(key, id)| (i64::MAX - key, *id)).collect();
+        let ids: SmallVec<_, _> = tagged.map(|(key, id)| (i64::MAX - key, *id)).collect();
         for (term, _) in &ids {
             self.held.remove(&(i64::MAX - term));
         }
@@ -280,7 +280,7 @@ where
         (): &(),
         mut envelopes: Self::Write,
     ) -> StepResult<()> {
-        let recipients: SmallVec<[i64; 8]> = envelopes.keys().collect();
+        let recipients: SmallVec<i64, 8> = envelopes.keys().collect();
         for to in &recipients {
             if let Some(mut append) = envelopes.get_mut(to).and_then(E::as_append) {
                 self.ids.tag(section, &mut append)?;

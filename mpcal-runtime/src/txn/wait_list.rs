@@ -200,7 +200,7 @@ impl Drop for WakePermit {
 /// The claims that a woken archetype holds on the queues that woke it. Each claim is for one message, or for the space
 /// to send one message. The claims keep a queue from waking more archetypes than it can serve.
 #[derive(Debug, Default)]
-pub(crate) struct WakePermits(SmallVec<[WakePermit; 2]>);
+pub(crate) struct WakePermits(SmallVec<WakePermit, 2>);
 
 impl WakePermits {
     /// Runs `attempt`, a woken archetype's retry of its critical section. As soon as the retry completes or has to

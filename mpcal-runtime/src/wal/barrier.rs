@@ -10,7 +10,7 @@ use crate::host::inspection::LogPosition;
 /// A barrier holds at most one position for each write-ahead log. A cell receives its barrier in
 /// [`Cell::depends`](crate::Cell::depends).
 #[derive(Default)]
-pub struct FlushBarrier(SmallVec<[(Wal, u64); 1]>);
+pub struct FlushBarrier(SmallVec<(Wal, u64), 1>);
 
 // A commit copies its barrier for each cell and message, and all threads share the reference count of a log.
 impl Clone for FlushBarrier {
@@ -18,7 +18,7 @@ impl Clone for FlushBarrier {
     fn clone(&self) -> Self {
         match &self.0[..] {
             [] => Self::default(),
-            [only] => Self(SmallVec::from_buf([only.clone()])),
+            [only] => Self(SmallVec::from([only.clone()])),
             _ => Self(self.0.clone()),
         }
     }

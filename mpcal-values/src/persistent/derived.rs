@@ -33,7 +33,7 @@ pub(crate) trait Index: Any + Send + Sync {
 }
 
 /// Every step that edits an indexed collection copies this list, and most collections have one index.
-type IndexList = SmallVec<[Box<dyn Index>; 1]>;
+type IndexList = SmallVec<Box<dyn Index>, 1>;
 
 /// The indexes of one version of a collection.
 pub(crate) struct Indexes(IndexList);
@@ -42,7 +42,7 @@ impl Indexes {
     /// Notes that `target` is about to change. Drops the indexes that cannot follow the change.
     pub(crate) fn before_change(&mut self, collection: &dyn Any, target: Target<'_>) {
         self.0
-            .retain(|index| index.before_change(collection, target));
+            .retain_mut(|index| index.before_change(collection, target));
     }
 
     pub(crate) fn catch_up(&mut self, collection: &dyn Any) {

@@ -7,7 +7,7 @@
 use std::mem;
 use std::ops::Range;
 
-use smallvec::{smallvec, SmallVec};
+use smallvec::SmallVec;
 use triomphe::Arc;
 
 use super::chunk::{Chunk, Item, Items};
@@ -21,7 +21,7 @@ pub(super) const MAX_CHILDREN: usize = 19;
 const MIN_CHILDREN: usize = MAX_CHILDREN / 3;
 
 /// The children of a branch. Storing them inline saves an allocation and a cache miss on each level.
-pub(super) type Children = SmallVec<[Node; MAX_CHILDREN + 1]>;
+pub(super) type Children = SmallVec<Node, { MAX_CHILDREN + 1 }>;
 
 /// The operations that depend on the type of a tree's items.
 pub(super) struct ItemType {
@@ -217,7 +217,7 @@ impl Node {
 
     pub(super) fn into_pieces(self) -> Children {
         match self {
-            Self::Empty | Self::Leaf { .. } => smallvec![self],
+            Self::Empty | Self::Leaf { .. } => Children::from([self]),
             Self::Branch { branch, .. } => Arc::unwrap_or_clone(branch).children,
         }
     }
@@ -321,7 +321,7 @@ impl Node {
     /// Adds a level above a root that has split, or removes a root that has a single child.
     fn adjust_height(&mut self, sibling: Option<Self>, item_type: &ItemType) {
         if let Some(sibling) = sibling {
-            *self = Self::branch(smallvec![mem::take(self), sibling], item_type);
+            *self = Self::branch(Children::from([mem::take(self), sibling]), item_type);
         } else if self.height() > 0 && self.pieces().len() == 1 {
             *self = self.pieces()[0].clone();
         }
@@ -349,7 +349,7 @@ impl Node {
 
         if self.height() == right.height() {
             let smaller = usize::from(right.is_underfull(item_type));
-            let mut children = smallvec![self, right];
+            let mut children = Children::from([self, right]);
             rebalance(&mut children, smaller, item_type);
             return Self::parent_of(children, item_type);
         }

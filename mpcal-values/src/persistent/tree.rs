@@ -8,8 +8,6 @@ use std::ops::Range;
 
 use triomphe::Arc;
 
-use smallvec::smallvec;
-
 use super::chunk::Item;
 use super::derived::{IndexSlot, Indexes};
 use super::iter::Iter;
@@ -303,9 +301,9 @@ impl Tree {
             .into_iter()
             .fold(Node::Empty, |left, right| left.concat(right, item_type));
         let root = if middle.len() > 0 {
-            Node::parent_of(smallvec![first, middle, last], item_type)
+            Node::parent_of(Children::from([first, middle, last]), item_type)
         } else if first.len() + last.len() > item_type.capacity {
-            Node::parent_of(smallvec![first, last], item_type)
+            Node::parent_of(Children::from([first, last]), item_type)
         } else {
             (item_type.join)(&first, &last)
         };

@@ -162,10 +162,8 @@ impl EtcdService {
 
 fn alarmed_members(store: &Store, entry: &Str) -> BTreeSet<u64> {
     let ids = store.meta.get(entry).map_or(&[][..], |meta| &meta.value);
-    ids.chunks_exact(8)
-        .filter_map(|id| id.try_into().ok())
-        .map(u64::from_be_bytes)
-        .collect()
+    let (ids, _) = ids.as_chunks();
+    ids.iter().copied().map(u64::from_be_bytes).collect()
 }
 
 /// Returns the entry of `meta` for a kind of alarm.

@@ -7,14 +7,14 @@ use mpcal_runtime::resource::Secret;
 use raftkv::cluster::Server;
 use raftkv::etcd::bootstrap_password;
 use rustls::pki_types::PrivateKeyDer;
-use rustls::{ClientConfig, HandshakeKind, RootCertStore};
+use rustls::{HandshakeKind, RootCertStore};
 use serde_json::json;
 use tempfile::TempDir;
 use tokio_rustls::TlsConnector;
 
 use crate::cluster::{free_port, TIMEOUT};
 use crate::node::{base64, connect, exchange, json_request, settings, Gateway, Node};
-use crate::tls::Authority;
+use crate::tls::{client_builder, Authority};
 
 const OLD: &str = "the secret of last year";
 const NEW: &str = "the secret of this year";
@@ -168,7 +168,7 @@ async fn every_connection_of_a_client_verifies_its_certificate() {
         roots.add(authority.0.der().clone()).unwrap();
         let (certificate, key) = authority.issue("client");
         let key = PrivateKeyDer::Pkcs8(key.serialize_der().into());
-        let config = ClientConfig::builder_with_protocol_versions(&[version])
+        let config = client_builder(&[version])
             .with_root_certificates(roots)
             .with_client_auth_cert(vec![certificate.der().clone()], key);
 

@@ -7,11 +7,21 @@ use rcgen::{
     BasicConstraints, Certificate, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair,
 };
 use rustls::pki_types::PrivateKeyDer;
-use rustls::{ClientConfig, RootCertStore};
+use rustls::{ClientConfig, ConfigBuilder, RootCertStore, SupportedProtocolVersion, WantsVerifier};
 use serde_json::{json, Value};
 use tokio_rustls::TlsConnector;
 
 use crate::node::{base64, connect, exchange, json_request, settings, Node};
+
+/// Starts the configuration of a client that offers `versions`.
+#[allow(deprecated, reason = "raftkv has no other provider")]
+pub fn client_builder(
+    versions: &[&'static SupportedProtocolVersion],
+) -> ConfigBuilder<ClientConfig, WantsVerifier> {
+    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let builder = ClientConfig::builder_with_provider(provider);
+    builder.with_protocol_versions(versions).unwrap()
+}
 
 pub struct Authority(pub CertifiedIssuer<'static, KeyPair>);
 
@@ -47,7 +57,7 @@ impl Authority {
     ) -> u16 {
         let mut roots = RootCertStore::empty();
         roots.add(self.0.der().clone()).unwrap();
-        let config = ClientConfig::builder().with_root_certificates(roots);
+        let config = client_builder(rustls::DEFAULT_VERSIONS).with_root_certificates(roots);
         let config = match identity {
             Some((certificate, key)) => {
                 let key = PrivateKeyDer::Pkcs8(key.serialize_der().into());

@@ -43,6 +43,7 @@ impl HttpClient {
     pub fn secure(port: u16, authority: &Path, token: String) -> Result<Self> {
         let mut roots = RootCertStore::empty();
         roots.add(CertificateDer::from_pem_file(authority)?)?;
+        #[allow(deprecated, reason = "raftkv has no other provider")]
         let builder =
             ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
         let config = builder

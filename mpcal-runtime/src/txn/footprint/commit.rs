@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
 use parking_lot::{ArcMutexGuard, MutexGuard, RawMutex};
-use smallvec::{smallvec, SmallVec};
+use smallvec::SmallVec;
 
 use super::ErasedCell;
 use crate::base::error::{catch_panic, Error, StepResult};
@@ -15,7 +15,7 @@ use crate::txn::cell::{count_commit, CellHeader, Decision};
 use crate::wal::{self, DeferredNotify, FlushBarrier, Wal};
 
 /// The guards of a critical section's commit locks, taken in ascending order of cell id.
-pub(super) type CommitLocks<'c> = SmallVec<[MutexGuard<'c, ()>; 8]>;
+pub(super) type CommitLocks<'c> = SmallVec<MutexGuard<'c, ()>, 8>;
 
 /// A guard that sets the `applying` flag of a critical section's cells, so that readers without locks can detect a
 /// partly applied commit. The commit locks must be held while the guard exists.
@@ -147,12 +147,12 @@ pub(super) fn intend(
 }
 
 /// The entries of a commit, by log.
-type Records = SmallVec<[(Wal, SmallVec<[wal::Entry; 4]>); 1]>;
+type Records = SmallVec<(Wal, SmallVec<wal::Entry, 4>), 1>;
 
 fn add_entry(records: &mut Records, log: Wal, entry: wal::Entry) {
     match records.iter_mut().find(|(known, _)| known.ptr_eq(&log)) {
         Some((_, entries)) => entries.push(entry),
-        None => records.push((log, smallvec![entry])),
+        None => records.push((log, SmallVec::from([entry]))),
     }
 }
 

@@ -15,6 +15,10 @@ use rustls::{Error, SignatureAlgorithm, SignatureScheme};
 use sha2::{Digest, Sha256, Sha384, Sha512};
 
 /// The algorithms that verify certificates and handshakes.
+#[allow(
+    deprecated,
+    reason = "aws-lc-rs would add a large C library to the build"
+)]
 pub(super) static ALGORITHMS: LazyLock<WebPkiSupportedAlgorithms> = LazyLock::new(|| {
     let ring = ring::default_provider().signature_verification_algorithms;
     let mut all = ring.all.to_vec();
@@ -63,6 +67,10 @@ static ADDED: [Ecdsa; 5] = [
 ];
 
 /// Returns the provider of `ring`, extended by this module's algorithms.
+#[allow(
+    deprecated,
+    reason = "aws-lc-rs would add a large C library to the build"
+)]
 pub(super) fn provider() -> CryptoProvider {
     CryptoProvider {
         signature_verification_algorithms: *ALGORITHMS,

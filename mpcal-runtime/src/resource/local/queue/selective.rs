@@ -31,7 +31,7 @@ impl QueueStaging {
 
 impl QueueState {
     /// Returns the position of each sender's oldest message that the section has not received yet, oldest first.
-    fn heads(&self, staged: &QueueStaging) -> SmallVec<[usize; 8]> {
+    fn heads(&self, staged: &QueueStaging) -> SmallVec<usize, 8> {
         let most = self
             .counts
             .max_senders()

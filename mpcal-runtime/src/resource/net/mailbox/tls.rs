@@ -75,6 +75,10 @@ pub trait TlsProfile: Send + Sync {
 struct DefaultProfile;
 
 impl TlsProfile for DefaultProfile {
+    #[allow(
+        deprecated,
+        reason = "aws-lc-rs would add a large C library to the build"
+    )]
     fn provider(&self) -> Arc<CryptoProvider> {
         Arc::new(rustls::crypto::ring::default_provider())
     }

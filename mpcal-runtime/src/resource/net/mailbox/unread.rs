@@ -43,7 +43,7 @@ impl UnreadBytes {
         };
         let add = |total| (total <= limit).then(|| total + bytes);
         self.total
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, add)
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, add)
             .ok()?;
         Some(Charge(Some(Arc::new(Share {
             total: self.total.clone(),

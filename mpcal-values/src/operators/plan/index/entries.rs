@@ -82,7 +82,7 @@ pub(super) struct OrderedIndex<C: Indexable, G, const N: usize> {
     entries: Sorted<Entry<C::Key, G, N>>,
     /// The number of elements for which the key function fails.
     failure_count: usize,
-    pending: SmallVec<[Pending<C::Key, G, N>; 1]>,
+    pending: SmallVec<Pending<C::Key, G, N>, 1>,
     /// The number of searches in all versions of this index, or `None` once it has reached [`USEFUL_SEARCH_COUNT`].
     search_count: Option<Arc<AtomicU32>>,
 }
