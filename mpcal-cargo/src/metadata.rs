@@ -152,7 +152,7 @@ fn text<'j>(object: &'j JsonValue, key: &str) -> Option<&'j str> {
     field(object, key)?.get::<String>().map(String::as_str)
 }
 
-fn list<'j>(object: &'j JsonValue, key: &str) -> impl Iterator<Item = &'j JsonValue> {
+fn list<'j>(object: &'j JsonValue, key: &str) -> impl Iterator<Item = &'j JsonValue> + use<'j> {
     let items = field(object, key).and_then(JsonValue::get::<Vec<_>>);
     items.into_iter().flatten()
 }

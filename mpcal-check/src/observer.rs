@@ -157,7 +157,7 @@ impl ObservedVariable {
     /// For process-local variables the result is an over-approximation. The interpreter records the processes that were
     /// read and, separately, the parts of a process that were read, such as a local variable. So if a predicate reads
     /// `x` of one process and `y` of another, the result has both `x` and `y` for both processes.
-    fn read_by<'j>(evaluation: &'j Evaluation, state: &State) -> impl Iterator<Item = Self> + 'j {
+    fn read_by<'j>(evaluation: &'j Evaluation, state: &State) -> impl Iterator<Item = Self> + use<'j> {
         let globals = state.globals.len();
         let width = state.globals.len() + state.processes.len();
         // The interpreter numbers the globals, then the processes, then both again for the next state. `% width` maps a

@@ -59,7 +59,7 @@ impl Requests {
         group: &Arc<Group>,
         server: InputSender<Request>,
         answers: OutputReceiver<ReadIndex>,
-    ) -> (Self, impl Future<Output = Result<()>>) {
+    ) -> (Self, impl Future<Output = Result<()>> + use<>) {
         let commands = CommandQueue::new(group.settings.request_timeout);
         let (reads, queued_reads) = mpsc::channel(MAX_QUEUED);
         let requests = Self {

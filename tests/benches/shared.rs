@@ -74,7 +74,7 @@ impl consumers::Channel for Output<i64> {}
 
 const ROUNDS: i64 = 1_000_000;
 
-fn transfer(from: &Shared<i64>, into: &Shared<i64>) -> impl Archetype {
+fn transfer(from: &Shared<i64>, into: &Shared<i64>) -> impl Archetype + use<> {
     let constants = Arc::new(model::Constants {});
     let built = model::Transfer::new(
         1,

@@ -172,7 +172,7 @@ impl Sandbox {
         }
 
         let manifest = format!(
-            r#"package = {{ name = "scheduler", edition = "2021" }}
+            r#"package = {{ name = "scheduler", edition = "2024" }}
 dependencies.mpcal-raft = {{ {dependency} }}
 dependencies.mpcal-runtime = {{ {dependency}, features = ["deploy"] }}
 build-dependencies.mpcal-build = {{ {dependency}, default-features = false }}

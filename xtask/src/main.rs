@@ -187,9 +187,6 @@ fn run(task: Task) -> anyhow::Result<()> {
 fn main() -> ExitCode {
     let result = match std::env::var_os(compat::rustdoc::OUTPUT) {
         Some(output) => compat::rustdoc::stand_in(output),
-        None if std::env::var_os(stand_in::MERGE_DOCTESTS).is_some() => {
-            stand_in::run_merged_doctests()
-        }
         None => match std::env::var_os(test::wrapper::TIMES) {
             Some(times) => test::wrapper::run(times).map(|code| std::process::exit(code)),
             None => run(Task::parse()),

@@ -161,9 +161,7 @@ impl Suite {
             copy_environment(&cargo, &mut api);
             long_jobs.push(Job::program("docs and compat", api));
         }
-        let mut doctests = self.cargo(available, &format!("{ARGUMENTS} --doc"));
-        stand_in::install(&mut doctests, "doctests")?;
-        doctests.env(stand_in::MERGE_DOCTESTS, "1");
+        let doctests = self.cargo(available, &format!("{ARGUMENTS} --doc"));
         long_jobs.push(Job::doctests(doctests));
         long_jobs.extend(self.tool_jobs(available, executables)?);
 

@@ -25,7 +25,7 @@ pub fn value(broadcast: i64) -> Str {
 }
 
 /// Returns all topics: each combination of a broadcast and a message kind.
-pub fn topics(constants: &Constants) -> impl Iterator<Item = Topic> {
+pub fn topics(constants: &Constants) -> impl Iterator<Item = Topic> + use<> {
     (1..=constants.num_broadcasts)
         .flat_map(|broadcast| [INITIAL, ECHO, READY].map(|kind| (broadcast, kind)))
 }

@@ -86,7 +86,7 @@ fn manifest(name: &str, origin: &Origin, has_cluster: bool) -> String {
     format!(
         r#"[package]
 name = "{name}"
-edition = "2021"
+edition = "2024"
 
 [dependencies]
 mimalloc = {{ version = "0.1", default-features = false }}

@@ -40,7 +40,7 @@ fn run(program: &str, arguments: &str, directory: &Path) -> String {
 }
 
 /// Creates a crate whose model imports from `renamed`. Also returns a function that sets the keys of that dependency.
-fn importer(name: &str) -> (Crate, impl Fn(&str)) {
+fn importer(name: &str) -> (Crate, impl Fn(&str) + use<>) {
     let krate = Crate::with_script(name);
     let text =
         model("", "a: Set(x);").replace("archetype", "import Set from renamed::L; archetype");

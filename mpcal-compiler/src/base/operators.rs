@@ -1163,7 +1163,7 @@ impl Operator {
     }
 
     /// Returns the canonical spelling, followed by the aliases.
-    pub fn spellings(&self) -> impl Iterator<Item = &'static str> {
+    pub fn spellings(&self) -> impl Iterator<Item = &'static str> + use<> {
         std::iter::once(self.name).chain(self.aliases.iter().copied())
     }
 }

@@ -182,7 +182,7 @@ impl Compilation {
     }
 
     /// Returns the test for the names that the surrounding module leaves to added variables.
-    pub(super) fn free_names(&self) -> Option<impl Fn(&str) -> bool> {
+    pub(super) fn free_names(&self) -> Option<impl Fn(&str) -> bool + use<>> {
         let (file, modules) = self.files()?;
         let scope = FileScope::new(&self.sources, &file.module, modules, &file.block);
 

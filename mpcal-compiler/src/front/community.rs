@@ -30,7 +30,7 @@ pub(crate) fn module(name: &str) -> Option<(String, String)> {
 }
 
 /// Returns the names that the module `name` defines, if it is one of [`MODULES`].
-pub(crate) fn defined_names(name: &str) -> impl Iterator<Item = &'static str> {
+pub(crate) fn defined_names(name: &str) -> impl Iterator<Item = &'static str> + use<> {
     let module = MODULES.iter().find(|(known, _)| *known == name);
     let lines = module.into_iter().flat_map(|(_, text)| text.lines());
     lines

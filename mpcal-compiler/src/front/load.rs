@@ -274,7 +274,7 @@ pub(super) fn imports(module: &Module) -> [Vec<Name>; 2] {
     })
 }
 
-fn needed(module: &Module) -> impl DoubleEndedIterator<Item = Name> {
+fn needed(module: &Module) -> impl DoubleEndedIterator<Item = Name> + use<> {
     imports(module).into_iter().flatten()
 }
 

@@ -30,7 +30,7 @@ fn locals(ids: &[BoundId]) -> Vec<LocalId> {
 }
 
 /// Returns the parameters that a node evaluates before the loop `found`.
-pub(crate) fn loop_operands(found: &SetLoop<'_>) -> impl Iterator<Item = LocalId> {
+pub(crate) fn loop_operands(found: &SetLoop<'_>) -> impl Iterator<Item = LocalId> + use<> {
     let names = [Some(found.set), found.accumulator.map(|(name, _)| name)];
     names.into_iter().flatten().map(|id| LocalId(id.0))
 }

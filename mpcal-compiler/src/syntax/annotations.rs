@@ -251,7 +251,7 @@ impl<'s> Annotation<'s> {
     }
 
     /// Returns the items of an argument such as `a, b`.
-    pub(crate) fn names(&self) -> impl Iterator<Item = &'s str> {
+    pub(crate) fn names(&self) -> impl Iterator<Item = &'s str> + use<'s> {
         let items = self.argument.split(',').map(str::trim);
         items.filter(|name| !name.is_empty())
     }

@@ -279,7 +279,7 @@ impl Names {
     }
 
     /// Returns the definitions of the module `name` and of the modules that it imports.
-    fn members(&self, name: &str) -> impl Iterator<Item = DeclarationId> + '_ {
+    fn members(&self, name: &str) -> impl Iterator<Item = DeclarationId> + use<'_> {
         let mut modules = self.called(name, |d| d.kind == Kind::Module);
         modules.truncate(1);
         let imported = modules.first().and_then(|module| self.visible.get(module));

@@ -38,7 +38,7 @@ impl<'w> Solution<'w> {
 
     /// Returns the words of the mask of the variables that the solution does not assign.
     #[inline(always)]
-    pub(crate) fn unassigned(&self) -> impl Iterator<Item = u64> + 'w {
+    pub(crate) fn unassigned(&self) -> impl Iterator<Item = u64> + use<'w> {
         self.unassigned
             .iter()
             .map(|[low, high]| u64::from(*high) << 32 | u64::from(*low))

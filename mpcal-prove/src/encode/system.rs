@@ -183,7 +183,7 @@ impl<'p> System<'p> {
     }
 
     /// Returns the checks on which the postconditions in the formulas so far rest. They must hold without the invariants.
-    pub(crate) fn contracts(&self) -> impl Iterator<Item = &Failure> {
+    pub(crate) fn contracts(&self) -> impl Iterator<Item = &Failure> + use<'_> {
         let mut seen = foldhash::HashSet::default();
         let failures = self.encoder.recursions.obligations.iter();
         failures.filter(move |failure| {

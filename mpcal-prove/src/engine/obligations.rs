@@ -261,7 +261,7 @@ impl<'p> Encoding<'p> {
     pub(super) fn hypotheses<'e>(
         &'e self,
         obligation: &'e Obligation,
-    ) -> impl Iterator<Item = &'e Hypothesis> {
+    ) -> impl Iterator<Item = &'e Hypothesis> + use<'e> {
         let is_usable = |lemma| !obligation.is_initial && !obligation.excluded.contains(&lemma);
         self.hypotheses
             .iter()

@@ -110,11 +110,11 @@ impl<M: Wiring> Deployment<M> {
     ///
     /// # Cancel safety
     /// Dropping the future does not affect the cluster. It may leave files, which [`Backup::open`] refuses.
-    pub fn backup(
+    pub fn backup<P: AsRef<Path>>(
         &self,
         cluster: &Cluster<M::Constants>,
-        directory: impl AsRef<Path>,
-    ) -> impl Future<Output = Result<Backup>> + Send {
+        directory: P,
+    ) -> impl Future<Output = Result<Backup>> + Send + use<M, P> {
         self.definition
             .backup(cluster.erased(), directory.as_ref().to_owned())
     }
@@ -127,12 +127,12 @@ impl<M: Wiring> Deployment<M> {
     /// # Errors
     /// Fails if the backup is of another model or of other fixed nodes, if one of the `nodes` already has files, or if a
     /// file cannot be copied. A node whose restore has begun but not finished refuses to start.
-    pub fn restore<'n>(
+    pub fn restore<'n, N: IntoIterator<Item = &'n str>>(
         &self,
         backup: &Backup,
         cluster: &Cluster<M::Constants>,
-        nodes: impl IntoIterator<Item = &'n str>,
-    ) -> impl Future<Output = Result<()>> + Send {
+        nodes: N,
+    ) -> impl Future<Output = Result<()>> + Send + use<M, N> {
         let nodes = nodes.into_iter().map(str::to_owned).collect();
         self.definition
             .restore(backup.clone(), cluster.erased(), nodes)

@@ -727,7 +727,7 @@ impl Target {
     }
 
     /// Returns the names under which the cluster may configure the resource, the most specific first.
-    pub(super) fn setting_names(&self) -> impl Iterator<Item = &'static str> {
+    pub(super) fn setting_names(&self) -> impl Iterator<Item = &'static str> + use<> {
         [self.binding, self.parameter, self.channel()]
             .into_iter()
             .skip(if self.is_joint { 2 } else { 0 })

@@ -143,7 +143,7 @@ impl ResourceSettings {
     ];
 
     /// Returns the name of each setting that is given, and `true` if its value is in range.
-    fn given(&self) -> impl Iterator<Item = (&'static str, bool)> {
+    fn given(&self) -> impl Iterator<Item = (&'static str, bool)> + use<> {
         let Self {
             duration,
             jitter,

@@ -42,7 +42,7 @@ impl<T: Data> Choices for Set<T> {
 }
 
 /// Returns `DOMAIN function`.
-pub fn domain<K: Data, V: Data>(function: &Function<K, V>) -> impl Choices<Element = K> {
+pub fn domain<K: Data, V: Data>(function: &Function<K, V>) -> impl Choices<Element = K> + use<K, V> {
     Domain(function.clone())
 }
 
@@ -70,7 +70,7 @@ impl<K: Data, V: Data> Choices for Domain<Function<K, V>> {
 }
 
 /// Returns `DOMAIN sequence`.
-pub fn indices<T: Data>(sequence: &Seq<T>) -> impl Choices<Element = i64> {
+pub fn indices<T: Data>(sequence: &Seq<T>) -> impl Choices<Element = i64> + use<T> {
     Interval {
         first: 1,
         count: sequence.len(),
@@ -102,7 +102,7 @@ impl Interval {
     }
 
     /// Iterates over the elements that `other` lacks.
-    fn without(&self, other: &Self) -> impl Iterator<Item = i64> {
+    fn without(&self, other: &Self) -> impl Iterator<Item = i64> + use<> {
         let (start, end) = self.bounds();
         let (other_start, other_end) = other.bounds();
 

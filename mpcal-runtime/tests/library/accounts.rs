@@ -151,7 +151,7 @@ fn auditor(
     mut queues: Vec<TransitQueue>,
     audits: i64,
     wrong: &Arc<AtomicI64>,
-) -> impl Archetype {
+) -> impl Archetype + use<> {
     let wrong = wrong.clone();
     let mut audited = Resource::new(Shared::new(0));
     archetype(move |section| {
@@ -242,7 +242,7 @@ impl Bank {
     }
 
     /// Returns an archetype that moves money between the local accounts and to the other node.
-    fn mover(&self, mut rng: Rng) -> impl Archetype {
+    fn mover(&self, mut rng: Rng) -> impl Archetype + use<> {
         let mut accounts = bind_accounts(&self.accounts);
         let mut links = Resource::new(self.links.clone());
         let other = 1 - self.me;
@@ -259,7 +259,7 @@ impl Bank {
     }
 
     /// Returns an archetype that handles incoming messages. During an audit, it adds the money in transit to `audit`.
-    fn receiver(&self, audit: &Audit, mut rng: Rng) -> impl Archetype {
+    fn receiver(&self, audit: &Audit, mut rng: Rng) -> impl Archetype + use<> {
         let mut accounts = bind_accounts(&self.accounts);
         let mut links = Resource::new(self.links.clone());
         let me = self.me;
@@ -289,7 +289,7 @@ impl Bank {
     }
 
     /// Returns an archetype that starts a new audit whenever the previous one has finished.
-    fn auditor(&self, audit: &Audit, audits: i64) -> impl Archetype {
+    fn auditor(&self, audit: &Audit, audits: i64) -> impl Archetype + use<> {
         let mut accounts = bind_accounts(&self.accounts);
         let mut links = Resource::new(self.links.clone());
         let me = self.me;

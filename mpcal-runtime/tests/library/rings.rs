@@ -192,7 +192,7 @@ fn server(
     mut put: Put,
     all: &Shared<i64>,
     report: Arc<ServerStatus>,
-) -> impl Archetype {
+) -> impl Archetype + use<> {
     let mut all = Resource::new(all.clone());
     let mut hops = Resource::new(report.hops.clone());
     archetype(move |section| {

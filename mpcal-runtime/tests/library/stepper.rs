@@ -18,7 +18,7 @@ fn a_terminated_archetype_has_no_further_path() {
 
 #[test]
 fn a_manual_timer_stays_fired_until_a_commit_restarts_it() {
-    fn bind(timer: &ManualTimer) -> impl Timeout<Index = (), Read = bool, Write = bool> {
+    fn bind(timer: &ManualTimer) -> impl Timeout<Index = (), Read = bool, Write = bool> + use<> {
         timer.clone()
     }
     const WAIT: &[usize] = &[0];

@@ -320,7 +320,7 @@ impl World {
         self.0.permanent_faults.lock()
     }
 
-    pub(super) fn nodes(&self) -> impl Iterator<Item = NodeId> {
+    pub(super) fn nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
         (0..self.0.nodes.len()).map(NodeId)
     }
 

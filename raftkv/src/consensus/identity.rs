@@ -62,7 +62,7 @@ impl IdentityCheck {
         view: ServerView,
         port: &PeerPort,
         settings: &ConsensusSettings,
-    ) -> (Arc<Screen>, impl Future<Output = ()>) {
+    ) -> (Arc<Screen>, impl Future<Output = ()> + use<>) {
         let founders = settings
             .initial_cluster
             .iter()

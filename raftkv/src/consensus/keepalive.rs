@@ -21,7 +21,7 @@ pub(crate) fn start(
     inbox: &Inbox,
     term: Durable<i64>,
     election_timeout: Duration,
-) -> Result<impl Future<Output = ()>> {
+) -> Result<impl Future<Output = ()> + use<>> {
     let keepalive = Keepalive::open(id, &port.channels()?, CHANNEL, &port.peers, &port.config)?;
     let link = inbox.link.mailboxes.clone();
     let interval = election_timeout / INTERVALS_PER_TIMEOUT;

@@ -26,7 +26,7 @@ pub(crate) fn start(
     port: &PeerPort,
     leader: &Shared<i64>,
     timer: &ElectionTimer,
-) -> Result<impl Future<Output = ()>> {
+) -> Result<impl Future<Output = ()> + use<>> {
     let pulses = Mailboxes::<i64, i64>::builder(&port.config)
         .channel(&port.channels()?, CHANNEL)
         .local([id])

@@ -25,7 +25,7 @@ pub(crate) fn start(
     id: i64,
     port: &PeerPort,
     configuration: Shared<Configuration>,
-) -> Result<impl Future<Output = ()>> {
+) -> Result<impl Future<Output = ()> + use<>> {
     let builder =
         Mailboxes::<i64, Probe>::builder(&port.config).channel(&port.channels()?, CHANNEL);
     Ok(run(

@@ -42,7 +42,7 @@ impl Rotation {
     }
 
     /// Opens the existing file at `path`.
-    pub(super) fn open(&self, path: &str) -> io::Result<impl Write> {
+    pub(super) fn open(&self, path: &str) -> io::Result<impl Write + use<>> {
         // `FileRotate` panics if it cannot list the directory.
         let path = fs::canonicalize(path)?;
         path.parent().map(fs::read_dir).transpose()?;

@@ -31,7 +31,7 @@ compile() {
             if LC_ALL=C grep -qF "${hash%.rlib}" "$tests"; then set -- "$@" --extern "$name=$library"; fi
         done
     done
-    rustc --edition 2021 -D warnings -C strip=debuginfo -C codegen-units=1 -L "dependency=$BUILT/deps" "$@"
+    rustc --edition 2024 -D warnings -C strip=debuginfo -C codegen-units=1 -L "dependency=$BUILT/deps" "$@"
 }
 
 for path in $(sed -n 's/.*path = "\([^"]*\)".*/\1/p' Cargo.toml); do

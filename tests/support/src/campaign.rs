@@ -38,16 +38,16 @@ impl Campaign {
     }
 
     /// Yields the seeds one by one, until the time is up.
-    pub fn seeds(&self) -> impl Iterator<Item = u64> {
+    pub fn seeds(&self) -> impl Iterator<Item = u64> + use<> {
         self.batches(1, |_| true).flatten()
     }
 
     /// Yields the selected seeds in batches of at most `size`, until the time is up.
-    pub fn batches(
+    pub fn batches<F: Fn(&u64) -> bool>(
         &self,
         size: usize,
-        selects: impl Fn(&u64) -> bool,
-    ) -> impl Iterator<Item = Vec<u64>> {
+        selects: F,
+    ) -> impl Iterator<Item = Vec<u64>> + use<F> {
         let Self {
             start, time_limit, ..
         } = *self;

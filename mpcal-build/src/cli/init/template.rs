@@ -95,7 +95,7 @@ impl Template {
             r#"[package]
 name = "{name}"
 version = "0.1.0"
-edition = "2021"
+edition = "2024"
 
 [dependencies]
 mpcal-runtime = {{ {runtime}{features} }}

@@ -144,7 +144,7 @@ fn manifest(name: &str, origin: &Origin) -> String {
     format!(
         r#"[package]
 name = "{name}"
-edition = "2021"
+edition = "2024"
 
 [dependencies]
 mpcal-runtime = {{ {runtime}, features = ["deploy"] }}

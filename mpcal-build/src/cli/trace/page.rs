@@ -27,7 +27,7 @@ fn name(log: &ProcessLog) -> String {
 }
 
 /// Returns the time of `step` in seconds since the first step of `recording`.
-fn clock(recording: &Recording) -> impl Fn(&Step) -> Option<f64> {
+fn clock(recording: &Recording) -> impl Fn(&Step) -> Option<f64> + use<> {
     let first = recording
         .processes
         .iter()

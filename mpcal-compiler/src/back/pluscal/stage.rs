@@ -149,7 +149,7 @@ impl Stager<'_> {
     }
 
     /// Returns the comments that stand for `marks`.
-    pub(super) fn comments(marks: &[Mark]) -> impl Iterator<Item = PlusCalStatement> + '_ {
+    pub(super) fn comments(marks: &[Mark]) -> impl Iterator<Item = PlusCalStatement> + use<'_> {
         marks
             .iter()
             .map(Mark::lines)

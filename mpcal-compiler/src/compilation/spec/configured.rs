@@ -255,7 +255,7 @@ impl<'s> Comparison<'s> {
     }
 
     /// Returns each file that has a translation, with the text of that translation.
-    fn translations(&self) -> impl Iterator<Item = (&'s Source, &'s str)> {
+    fn translations(&self) -> impl Iterator<Item = (&'s Source, &'s str)> + use<'s> {
         self.sources.files().filter_map(|file| {
             let bytes = region::find_region(file, region::TLA)?;
             Some((file, &file.text[bytes]))

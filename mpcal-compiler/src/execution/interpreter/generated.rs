@@ -56,7 +56,7 @@ impl Program {
     }
 
     /// Returns the `ref` parameters that a process has on a node.
-    pub fn refs(&self, process: &Process) -> impl Iterator<Item = Ref<'_>> {
+    pub fn refs(&self, process: &Process) -> impl Iterator<Item = Ref<'_>> + use<'_> {
         let instance = &self.model.processes[process.declaration];
         let parameters = &self.model.archetypes[instance.archetype.index()].parameters;
         parameters

@@ -371,13 +371,13 @@ impl Program {
     }
 
     /// Returns the labels of a process's archetype, followed by those of the procedures that it can call.
-    pub fn labels(&self, process: &Process) -> impl Iterator<Item = &str> {
+    pub fn labels(&self, process: &Process) -> impl Iterator<Item = &str> + use<'_> {
         self.sections(process).map(|section| &*section.label)
     }
 
     /// Returns the critical sections of a process's archetype, and of the procedures that it calls directly or
     /// indirectly.
-    pub(crate) fn sections(&self, process: &Process) -> impl Iterator<Item = &Section> {
+    pub(crate) fn sections(&self, process: &Process) -> impl Iterator<Item = &Section> + use<'_> {
         let archetype =
             &self.normal.archetypes[self.model.processes[process.declaration].archetype.index()];
         let mut bodies = vec![archetype];

@@ -24,7 +24,7 @@ impl ResolvedAccess<'_> {
     }
 
     /// Returns the variable of this access, and those that its mapping macro receives by `ref`.
-    pub(crate) fn variables<'m>(&self, model: &'m Model) -> impl Iterator<Item = VariableId> + 'm {
+    pub(crate) fn variables<'m>(&self, model: &'m Model) -> impl Iterator<Item = VariableId> + use<'m> {
         let refs = self
             .mapping
             .map_or(&[][..], |id| &model.mapping_macros[id.index()].refs);
@@ -59,7 +59,7 @@ impl Program {
         &'r self,
         process: &Process,
         accesses: &'r [Access],
-    ) -> impl Iterator<Item = ResolvedAccess<'r>> {
+    ) -> impl Iterator<Item = ResolvedAccess<'r>> + use<'r> {
         let instance = &self.model.processes[process.declaration];
         let parameters = &self.model.archetypes[instance.archetype.index()].parameters;
         accesses

@@ -340,7 +340,7 @@ impl<'p> Lint<'p> {
         Some(ids)
     }
 
-    fn renamed(&self, written: Symbol) -> impl Iterator<Item = &'p TranslatedItem> {
+    fn renamed(&self, written: Symbol) -> impl Iterator<Item = &'p TranslatedItem> + use<'p> {
         self.items
             .iter()
             .filter(move |item| item.written == written && item.is_renamed())

@@ -108,7 +108,7 @@ pub(crate) fn library_names() -> impl Iterator<Item = &'static str> {
 }
 
 /// Returns the modules that the published version of `name` extends, if its text here does not list them.
-pub(crate) fn published_extends(name: &str) -> impl Iterator<Item = &'static str> {
+pub(crate) fn published_extends(name: &str) -> impl Iterator<Item = &'static str> + use<> {
     let row = EXTENDS.iter().find(|(known, _)| *known == name);
     row.into_iter()
         .flat_map(|(_, list)| list.split_terminator(", "))

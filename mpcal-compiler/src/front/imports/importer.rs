@@ -131,7 +131,7 @@ impl<'b> Importer<'b> {
     }
 
     /// Returns the units above the block, those of extended modules, and the copies so far.
-    pub(super) fn earlier_units(&mut self) -> impl Iterator<Item = &mut Unit> {
+    pub(super) fn earlier_units(&mut self) -> impl Iterator<Item = &mut Unit> + use<'_> {
         let copies = self.copies.iter_mut().map(|(_, unit)| unit);
         self.inherited
             .iter_mut()
@@ -266,7 +266,7 @@ impl<'b> Importer<'b> {
     }
 
     /// Removes the block's definitions, and returns them in order with the copied ones.
-    pub(super) fn into_definitions(self) -> impl Iterator<Item = Unit> {
+    pub(super) fn into_definitions(self) -> impl Iterator<Item = Unit> + use<> {
         let mut all = self.copies;
         let written = self.block.definitions.drain(..);
         all.extend(written.map(|unit| (position(&unit), unit)));

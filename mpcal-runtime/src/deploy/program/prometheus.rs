@@ -60,7 +60,7 @@ impl HistogramFn for Series {
 
 /// Returns the bounds of the histogram `name`: 1, 2.5 and 5 times the powers of ten, and infinity. The range is narrower
 /// if the name gives the unit.
-fn bounds(name: &str) -> impl Iterator<Item = f64> {
+fn bounds(name: &str) -> impl Iterator<Item = f64> + use<> {
     let exponents = if name.ends_with("_seconds") {
         -5..=2
     } else {

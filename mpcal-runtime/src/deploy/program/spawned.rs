@@ -84,10 +84,10 @@ impl<C: Any + Send + Sync> SpawnedNode<C> {
     ///
     /// # Errors
     /// Fails in the same cases as [`Deployment::backup`].
-    pub fn backup(
+    pub fn backup<P: AsRef<Path>>(
         &self,
-        directory: impl AsRef<Path>,
-    ) -> impl Future<Output = Result<Backup>> + Send {
+        directory: P,
+    ) -> impl Future<Output = Result<Backup>> + Send + use<P> {
         self.control.backup(directory.as_ref().to_owned())
     }
 

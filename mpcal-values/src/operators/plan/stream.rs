@@ -20,7 +20,7 @@ pub fn stream_range(low: i64, high: i64) -> Stream<impl Iterator<Item = i64>> {
 }
 
 /// Returns the elements of `SUBSET base`.
-pub fn stream_subsets<T: Data>(base: &Set<T>) -> Stream<impl Iterator<Item = Set<T>>> {
+pub fn stream_subsets<T: Data>(base: &Set<T>) -> Stream<impl Iterator<Item = Set<T>> + use<T>> {
     let elements: Vec<_> = base.iter().cloned().collect();
     let count = elements.len();
 
@@ -40,7 +40,7 @@ pub fn stream_subsets<T: Data>(base: &Set<T>) -> Stream<impl Iterator<Item = Set
 pub fn stream_functions<K: Data, V: Data>(
     domain: &Set<K>,
     range: &Set<V>,
-) -> Stream<impl Iterator<Item = Function<K, V>>> {
+) -> Stream<impl Iterator<Item = Function<K, V>> + use<K, V>> {
     let keys: Vec<_> = domain.iter().cloned().collect();
     let values: Vec<_> = range.iter().cloned().collect();
     let radix = values.len();
@@ -66,7 +66,7 @@ pub fn stream_product() -> Stream<impl Iterator<Item = ()>> {
 
 impl<T: Clone, I: Iterator<Item = T>> Stream<I> {
     /// Pairs each element with each element of `factor`.
-    pub fn times<U: Data>(self, factor: &Set<U>) -> Stream<impl Iterator<Item = (T, U)>> {
+    pub fn times<U: Data>(self, factor: &Set<U>) -> Stream<impl Iterator<Item = (T, U)> + use<U, T, I>> {
         let items: std::rc::Rc<[U]> = factor.iter().cloned().collect();
 
         // An empty factor must not cost a pass over the others.

@@ -47,7 +47,7 @@ pub(super) fn check_requests(
     caller: Caller,
     requests: BoxStream<WatchRequest>,
 ) -> (
-    impl Stream<Item = Result<WatchRequest, Status>> + Send + 'static,
+    impl Stream<Item = Result<WatchRequest, Status>> + Send + 'static + use<>,
     WatchAccess,
 ) {
     let shared = Arc::new(Shared {

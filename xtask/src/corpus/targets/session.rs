@@ -125,7 +125,7 @@ impl<'a> Session<'a> {
     }
 
     /// Returns the seeds with which each bug is simulated.
-    pub(super) fn seeds(&self) -> impl Iterator<Item = u64> {
+    pub(super) fn seeds(&self) -> impl Iterator<Item = u64> + use<> {
         let first = self.options.seed;
         (0..self.options.seeds).map(move |offset| first.wrapping_add(offset))
     }

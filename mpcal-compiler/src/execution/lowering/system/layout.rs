@@ -409,7 +409,7 @@ pub(super) fn left_behind<'p>(
     program: &'p Program,
     caller: &Process,
     callee: ProcedureId,
-) -> impl Iterator<Item = VariableId> + 'p {
+) -> impl Iterator<Item = VariableId> + use<'p> {
     let model = &program.model;
     let left = caller
         .stack

@@ -66,7 +66,7 @@ impl FrameKey {
         self,
         inner: R,
         buffered: &[u8],
-    ) -> impl AsyncRead + Send + Unpin {
+    ) -> impl AsyncRead + Send + Unpin + use<R> {
         RecordReader {
             inner,
             key: self,
