@@ -116,7 +116,9 @@ fn detect_tlc() {
     } else {
         // Look again when the search path changes. Doing so always would rebuild this crate for every new shell.
         println!("cargo::rerun-if-env-changed=PATH");
-        println!("cargo::warning=TLA2TOOLS_JAR is set, but `java` does not run: the tests that call TLC are ignored");
+        println!(
+            "cargo::warning=TLA2TOOLS_JAR is set, but `java` does not run: the tests that call TLC are ignored"
+        );
     }
 }
 

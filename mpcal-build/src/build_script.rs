@@ -21,7 +21,7 @@ use std::path::{Path, PathBuf};
 #[cfg(feature = "interpret")]
 use mpcal_compiler::eval::{Coverage, ExplorationSummary};
 use mpcal_compiler::{
-    render, Compilation, Options, Rules, RustAttributes, Scenario, Source, Sources,
+    Compilation, Options, Rules, RustAttributes, Scenario, Source, Sources, render,
 };
 #[cfg(feature = "interpret")]
 use mpcal_values::Value;
@@ -796,12 +796,14 @@ mod tests {
         let mut config = Config::new();
         let model = directory.path().join("m.tla");
         config.out_dir(directory.path());
-        assert!(panic::catch_unwind(
-            || config.invalidate_on_failure::<()>(&model, || panic!("a bug"))
-        )
-        .is_err());
-        assert!(fs::read_to_string(module)
-            .unwrap()
-            .starts_with("::core::compile_error!("));
+        assert!(
+            panic::catch_unwind(|| config.invalidate_on_failure::<()>(&model, || panic!("a bug")))
+                .is_err()
+        );
+        assert!(
+            fs::read_to_string(module)
+                .unwrap()
+                .starts_with("::core::compile_error!(")
+        );
     }
 }

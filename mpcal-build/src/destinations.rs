@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::{fs, io};
 
-use same_file::{is_same_file, Handle};
+use same_file::{Handle, is_same_file};
 
 const REPLACES_INPUT: &str =
     "an output must not replace an input of the command; name another file";
@@ -178,7 +178,7 @@ fn replace(temporary: &Path, output: &Path) -> io::Result<()> {
 pub(crate) fn move_over(temporary: &Path, output: &Path) -> io::Result<()> {
     let old = match fs::metadata(output) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            return fs::rename(temporary, output)
+            return fs::rename(temporary, output);
         }
         old => old?,
     };
@@ -227,7 +227,7 @@ fn overwrite(file: &mut fs::File, bytes: &[u8]) -> io::Result<()> {
 /// Gives `new` the owner and group of `old`. Returns `false` if that is not permitted, or if `old` has other names.
 #[cfg(unix)]
 fn adopt_identity(new: &fs::File, old: &fs::Metadata) -> bool {
-    use std::os::unix::fs::{fchown, MetadataExt};
+    use std::os::unix::fs::{MetadataExt, fchown};
 
     let is_alike = |new: fs::Metadata| (new.uid(), new.gid()) == (old.uid(), old.gid());
     old.nlink() <= 1

@@ -27,7 +27,7 @@ mod compat;
 #[cfg(feature = "cli")]
 mod destinations;
 
-pub use build_script::{build, compile, format, parse, Compiled, Config, Error};
+pub use build_script::{Compiled, Config, Error, build, compile, format, parse};
 #[cfg(feature = "interpret")]
 pub use mpcal_compiler::eval::{Coverage, ExplorationSummary};
 pub use mpcal_compiler::explain::explain;

@@ -8,8 +8,8 @@ mod frozen;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use mpcal_test_support::{mpcal_build, CommandExt};
-use serde_json::{json, Value};
+use mpcal_test_support::{CommandExt, mpcal_build};
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 /// The releases whose program was recorded.

@@ -258,11 +258,13 @@ fn a_string_keeps_its_escapes() {
     let compilation = mpcal_build::Config::new()
         .compilation(&project.path("M.tla"))
         .unwrap();
-    assert!(compilation
-        .configuration()
-        .unwrap()
-        .constants()
-        .contains(entries));
+    assert!(
+        compilation
+            .configuration()
+            .unwrap()
+            .constants()
+            .contains(entries)
+    );
 }
 
 #[test]
@@ -398,9 +400,11 @@ fn every_command_accepts_a_plain_specification() {
     );
     let violated = plain("Small == x < 2", "INIT Init NEXT Next INVARIANT Small");
     violated.expect("verify --itf trace.json S.tla", 1, "2: Add(2)\n    x = 2\n");
-    assert!(std::fs::read_to_string(violated.path("trace.json"))
-        .unwrap()
-        .contains(r#""step": "Add(2)""#));
+    assert!(
+        std::fs::read_to_string(violated.path("trace.json"))
+            .unwrap()
+            .contains(r#""step": "Add(2)""#)
+    );
     std::fs::remove_file(violated.path("S.cfg")).unwrap();
     violated.expect("verify S.tla", 0, "9 states generated, 4 distinct");
     plain("Small == y < 2", "").expect("check S.tla", 1, "unknown-name");
@@ -537,7 +541,9 @@ fn liveness_under_symmetry_needs_as_tla_even_if_the_translation_is_checked() {
 #[test]
 fn a_plain_algorithm_assigns_a_variable_once_in_a_step() {
     let project = |body: &str| {
-        let model = format!("---- MODULE M ----\n(* --algorithm M {{ variables x = <<0, 0>>; {{ {body} }} }} *)\n====");
+        let model = format!(
+            "---- MODULE M ----\n(* --algorithm M {{ variables x = <<0, 0>>; {{ {body} }} }} *)\n===="
+        );
         Project::new(&[("M.tla", &model)])
     };
     for command in ["check M.tla", "verify M.tla"] {

@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::time::{Duration, SystemTime};
 
-use mpcal_test_support::{mpcal_build, CommandExt};
+use mpcal_test_support::{CommandExt, mpcal_build};
 use serde_json::Value;
 
 const CHECKOUT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
@@ -323,18 +323,20 @@ fn the_path_of_the_checkout_is_escaped_for_toml() {
         std::os::unix::fs::symlink(Path::new(CHECKOUT).join(entry), checkout.join(entry)).unwrap();
     }
     for template in TEMPLATES {
-        assert!(init(
-            &parent,
-            &[
-                template,
-                "--template",
-                template,
-                "--mpcal",
-                checkout.to_str().unwrap()
-            ]
-        )
-        .status
-        .success());
+        assert!(
+            init(
+                &parent,
+                &[
+                    template,
+                    "--template",
+                    template,
+                    "--mpcal",
+                    checkout.to_str().unwrap()
+                ]
+            )
+            .status
+            .success()
+        );
         let manifest = fs::read_to_string(parent.join(template).join("Cargo.toml")).unwrap();
         let escaped = "/u\u{308}ber \\\"a\\\\b\\\"\u{a0}\\t'/mpcal-runtime\"";
         assert!(manifest.contains(escaped), "{manifest}");

@@ -8,7 +8,7 @@ mod project;
 use std::fs;
 use std::process::Output;
 
-use mpcal_test_support::{mpcal_build, CommandExt};
+use mpcal_test_support::{CommandExt, mpcal_build};
 use serde_json::Value;
 
 /// A directory with a model `M.tla`, whose definitions are on line 4 and whose block is on line 5.

@@ -11,7 +11,7 @@ use std::net::TcpStream;
 use std::process::Stdio;
 use std::time::Duration;
 
-use mpcal_test_support::{free_address, mpcal_build, wait_until, CommandExt, Process};
+use mpcal_test_support::{CommandExt, Process, free_address, mpcal_build, wait_until};
 use project::Project;
 use serde_json::Value;
 
@@ -224,9 +224,11 @@ fn the_text_and_the_page_show_the_counterexample() {
         1,
         "{text}"
     );
-    assert!(fs::read_to_string(project.path("page.html"))
-        .unwrap()
-        .contains("invariant Small is violated"));
+    assert!(
+        fs::read_to_string(project.path("page.html"))
+            .unwrap()
+            .contains("invariant Small is violated")
+    );
 }
 
 #[test]
@@ -328,8 +330,9 @@ struct Member(Process);
 
 impl Member {
     fn start(project: &Project, process: usize, flags: &str) -> Self {
-        let arguments =
-            format!("verify --message-format json --threads 1 --hosts hosts --process {process} M.tla {flags}");
+        let arguments = format!(
+            "verify --message-format json --threads 1 --hosts hosts --process {process} M.tla {flags}"
+        );
         Self(
             mpcal_build(&arguments)
                 .current_dir(project.path(""))
@@ -435,9 +438,11 @@ fn a_silent_process_ends_the_search() {
     let [first, second, third] = running(&project, "--peer-timeout 2");
     second.0.signal("STOP");
     for member in [first, third] {
-        assert!(member
-            .expect(2, "lost process 1")
-            .contains("it has been silent for 2s"));
+        assert!(
+            member
+                .expect(2, "lost process 1")
+                .contains("it has been silent for 2s")
+        );
     }
 }
 

@@ -4,8 +4,8 @@
 
 use std::fs;
 
-use mpcal_test_support::{mpcal_build, CommandExt};
-use serde_json::{json, Value};
+use mpcal_test_support::{CommandExt, mpcal_build};
+use serde_json::{Value, json};
 
 const MODEL: &str = r#"---- MODULE M ----
 \* Prüfung
@@ -448,9 +448,11 @@ fn user_text_is_escaped_in_traces_graphs_and_tests() {
         trace["states"][0]["r"],
         json!({ "#map": [["#set", [true]]] })
     );
-    assert!(String::from_utf8(project.read("graph.dot"))
-        .unwrap()
-        .contains("&amp;lt;"));
+    assert!(
+        String::from_utf8(project.read("graph.dot"))
+            .unwrap()
+            .contains("&amp;lt;")
+    );
     let test = String::from_utf8(project.read("replay.rs")).unwrap();
     assert!(
         test.contains("\\u{202e}") && !test.contains('\u{202e}'),
@@ -505,7 +507,7 @@ const UNFORMATTED: &str = "---- MODULE m ----\n(* --mpcal M { variables x = 0; p
 #[cfg(unix)]
 #[test]
 fn rewriting_keeps_the_owner_the_permissions_and_all_links() {
-    use std::os::unix::fs::{chown, symlink, MetadataExt, PermissionsExt};
+    use std::os::unix::fs::{MetadataExt, PermissionsExt, chown, symlink};
 
     for (command, has_hard_link) in [("fmt", false), ("fmt", true), ("pluscal", false)] {
         let directory = tempfile::tempdir().unwrap();

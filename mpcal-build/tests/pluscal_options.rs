@@ -11,8 +11,7 @@ const FAIR_ALGORITHM: &str = "fair M { variables x = 0; process (p = 1) { a: x :
 const UNIPROCESS: &str = "M { variables x = 0; { a: x := 1 } }";
 const FAIR_UNIPROCESS: &str = "fair M { variables x = 0; { a: x := 1 } }";
 /// A model in which `q` is always enabled, so `p` runs only if it has weak fairness of its own.
-const BUSY: &str =
-    "M { variables x = 0, y = 0; process (p = 1) { a: x := 1 } process (q = 2) { b: while (TRUE) { y := 1 - y } } }";
+const BUSY: &str = "M { variables x = 0, y = 0; process (p = 1) { a: x := 1 } process (q = 2) { b: while (TRUE) { y := 1 - y } } }";
 /// A model in which `p` is enabled only intermittently, so it runs only under strong fairness.
 const FLICKERING: &str = "M { variables x = 0, y = 0; process (p = 1) { a: await y = 1; x := 1 } \
                           process (q = 2) { b: while (TRUE) { y := 1 - y } } }";
@@ -86,9 +85,11 @@ fn translations_and_generated_rust_obey_the_options() {
     strong.expect("pluscal --stdout M.tla", 0, "fair+ process (p = 1)");
     let rust = strong.expect("rust M.tla", 0, "spawn_strongly_fair");
     assert!(rust.contains("node.end_is_deadlock();"), "{rust}");
-    assert!(!with_options(FAIR, "nof")
-        .expect("tla --stdout M.tla", 0, "Spec ==")
-        .contains("WF_"));
+    assert!(
+        !with_options(FAIR, "nof")
+            .expect("tla --stdout M.tla", 0, "Spec ==")
+            .contains("WF_")
+    );
     with_options(UNFAIR, "wfNext").expect("tla --stdout M.tla", 0, "WF_vars(Next)");
 }
 

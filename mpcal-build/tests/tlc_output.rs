@@ -9,8 +9,7 @@ use project::Project;
 
 const MODEL: &str = "--mpcal M { variables c = 0; { l: while (TRUE) { m: c := 1 - c } } }";
 const START: &str = "TLC2 Version 2.20\nComputing initial states...\n";
-const END: &str =
-    "4 states generated, 3 distinct states found, 1 states left on queue.\nFinished in 01s at (2026-01-01)\n";
+const END: &str = "4 states generated, 3 distinct states found, 1 states left on queue.\nFinished in 01s at (2026-01-01)\n";
 
 #[track_caller]
 fn explain(output: &str, code: i32, part: &str) -> String {
@@ -79,8 +78,9 @@ fn a_counterexample_reads_the_same_in_both_modes() {
         (2217, 4, &second),
         (2122, 4, &back),
     ]);
-    let plain =
-        format!("Error: {violated}\nError: {lead}\nState {first}\nState {second}\nBack to state 1: {action}\n\n");
+    let plain = format!(
+        "Error: {violated}\nError: {lead}\nState {first}\nState {second}\nBack to state 1: {action}\n\n"
+    );
     assert_eq!(
         explain(&tool, 1, "loops back to state 1"),
         explain(&plain, 1, "c = 1  (was 0)")

@@ -11,8 +11,9 @@ use mpcal_build::Config;
 /// the generated module uses `Value`.
 #[track_caller]
 fn denied(declarations: &str, block: &str) -> Option<String> {
-    let text =
-        format!("---- MODULE U ----\nEXTENDS Naturals, TLC\n{declarations}\n(* --mpcal U {{ {block} }} *)\n====\n");
+    let text = format!(
+        "---- MODULE U ----\nEXTENDS Naturals, TLC\n{declarations}\n(* --mpcal U {{ {block} }} *)\n====\n"
+    );
     let allowed = Config::new().compile_text("U.tla", &text, None).unwrap();
     let code = allowed
         .rust
@@ -58,11 +59,13 @@ fn a_mapped_parameter_without_a_type_is_reported() {
     )
     .unwrap();
     std::fs::write(model.with_extension("cfg"), "CONSTANTS Values = {v1}\n").unwrap();
-    assert!(Config::new()
-        .compile_file(&model)
-        .unwrap()
-        .rust
-        .contains("rt::Value"));
+    assert!(
+        Config::new()
+            .compile_file(&model)
+            .unwrap()
+            .rust
+            .contains("rt::Value")
+    );
     let error = Config::new()
         .deny("untyped")
         .compile_file(&model)
@@ -82,9 +85,11 @@ fn an_empty_collection_without_an_element_type_is_reported() {
 
 #[test]
 fn the_process_id_of_a_uniprocess_algorithm_is_reported() {
-    assert!(denied("", "variables n = 0; { a: n := 1; }")
-        .unwrap()
-        .contains("the process identifier"));
+    assert!(
+        denied("", "variables n = 0; { a: n := 1; }")
+            .unwrap()
+            .contains("the process identifier")
+    );
     assert_eq!(
         denied("", "variables n = 0; process (main = 1) { a: n := 1; }"),
         None

@@ -97,7 +97,7 @@ impl Metadata {
                 return Err(format!(
                     "`{name}` is not a dependency in {}",
                     manifest.display()
-                ))
+                ));
             }
         };
         let package = text(entry, "name").unwrap_or_default().to_owned();

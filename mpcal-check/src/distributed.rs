@@ -33,9 +33,9 @@ use self::node::Node;
 use self::system::Distributable;
 use crate::model::report::Report;
 use crate::search::limits::Progress;
-use crate::search::liveness::monitor::LivenessMonitor;
 use crate::search::liveness::Property;
-use crate::search::{self, conclude, Details, SearchOptions, Strategy};
+use crate::search::liveness::monitor::LivenessMonitor;
+use crate::search::{self, Details, SearchOptions, Strategy, conclude};
 
 /// The maximum number of processes of a search. Each process has a connection and three threads for every other.
 pub const MAX_PROCESSES: usize = 256;

@@ -34,7 +34,7 @@ mod execution;
 #[allow(deprecated, reason = "earlier releases had these names here")]
 pub use self::compat::{Forbidden, Kit, Tried};
 use std::fmt::{self, Display};
-use std::future::{ready, Future};
+use std::future::{Future, ready};
 use std::io::{self, Write};
 use std::marker::PhantomData;
 use std::pin::Pin;
@@ -410,7 +410,10 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
         // `RefinementSummary` is exhaustive, so it cannot gain a field. Unlike `eprintln!`, this shows in a passing test.
         if !self.untested_clauses.is_empty() {
             let clauses = self.untested_clauses.join("`, `");
-            let _ = writeln!(io::stderr(), "note: the test of `{name}` does not cover these clauses of its contract: `{clauses}`");
+            let _ = writeln!(
+                io::stderr(),
+                "note: the test of `{name}` does not cover these clauses of its contract: `{clauses}`"
+            );
         }
         Ok(summary)
     }

@@ -129,7 +129,7 @@ pub use mpcal_sim::linearizability;
 pub use mpcal_sim::simulation;
 
 #[cfg(feature = "runtime")]
-pub use crate::engine::checker::{checker, Checker};
+pub use crate::engine::checker::{Checker, checker};
 #[cfg(feature = "interpret")]
 pub use crate::engine::code::Code;
 #[cfg(feature = "runtime")]
@@ -139,16 +139,16 @@ pub use crate::engine::excerpt::Excerpt;
 #[cfg(feature = "interpret")]
 pub use crate::engine::explanation::{Explanation, ExplanationStep};
 #[cfg(feature = "interpret")]
-pub use crate::engine::interpreted::{sections::Sections as InterpretedWorker, Interpreted};
+pub use crate::engine::interpreted::{Interpreted, sections::Sections as InterpretedWorker};
+#[cfg(any(feature = "runtime", feature = "interpret"))]
+pub use crate::engine::replay::Replayed;
 #[cfg(feature = "runtime")]
 pub use crate::engine::replay::replay;
 #[cfg(feature = "interpret")]
 pub use crate::engine::replay::replay_model;
-#[cfg(any(feature = "runtime", feature = "interpret"))]
-pub use crate::engine::replay::Replayed;
 #[cfg(feature = "interpret")]
 pub use crate::engine::specification::{
-    worker::SpecificationWorker, SetupError, Specification, SpecificationOptions,
+    SetupError, Specification, SpecificationOptions, worker::SpecificationWorker,
 };
 #[cfg(feature = "interpret")]
 pub use crate::engine::vacuity::{Vacuity, VacuityFinding, VacuityKind};
@@ -160,13 +160,13 @@ pub use crate::model::system::{
 };
 #[cfg(all(feature = "runtime", feature = "interpret"))]
 pub use crate::observer::progress::ProgressCheck;
-pub use crate::search::breadth_first::{breadth_first, Counterexample, SearchResult};
+pub use crate::search::breadth_first::{Counterexample, SearchResult, breadth_first};
 pub use crate::search::depth_first::depth_first;
 pub use crate::search::graph::{Edge, Graph};
 pub use crate::search::interactive::{End, InteractiveStepper};
 pub use crate::search::limits::{Limits, Phase, Progress};
 pub use crate::search::liveness;
 pub use crate::search::memory::available_memory;
-pub use crate::search::walks::{random_walks, Walks};
+pub use crate::search::walks::{Walks, random_walks};
 pub use crate::search::watch::ViolationWatch;
-pub use crate::search::{check, Checkpoint, Error, SearchOptions, Spill, Strategy};
+pub use crate::search::{Checkpoint, Error, SearchOptions, Spill, Strategy, check};

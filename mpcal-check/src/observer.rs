@@ -37,7 +37,7 @@ use mpcal_values::{Data, Function, Value};
 
 use self::ghost::{Ghosts, MappedAccess, Operation};
 use self::initial::InitialStates;
-use crate::engine::context::{describe_fault, ModelContext, NamedPredicate, PredicateKind};
+use crate::engine::context::{ModelContext, NamedPredicate, PredicateKind, describe_fault};
 use crate::engine::interpreted::Interpreted;
 
 /// The maximum number of characters of a value in a failure report, which keeps large values from swamping it.
@@ -157,7 +157,10 @@ impl ObservedVariable {
     /// For process-local variables the result is an over-approximation. The interpreter records the processes that were
     /// read and, separately, the parts of a process that were read, such as a local variable. So if a predicate reads
     /// `x` of one process and `y` of another, the result has both `x` and `y` for both processes.
-    fn read_by<'j>(evaluation: &'j Evaluation, state: &State) -> impl Iterator<Item = Self> + use<'j> {
+    fn read_by<'j>(
+        evaluation: &'j Evaluation,
+        state: &State,
+    ) -> impl Iterator<Item = Self> + use<'j> {
         let globals = state.globals.len();
         let width = state.globals.len() + state.processes.len();
         // The interpreter numbers the globals, then the processes, then both again for the next state. `% width` maps a
@@ -267,7 +270,8 @@ impl Observer {
         if instances.peek().is_none() {
             return Ok(None);
         }
-        match instances.find(|(_, process)| process.id().is_none_or(|process_id| process_id == id)) {
+        match instances.find(|(_, process)| process.id().is_none_or(|process_id| process_id == id))
+        {
             Some((n, _)) => Ok(Some(n)),
             None => Err(Failure::Unchecked(format!(
                 "the model has no process {name}({id}): give its configuration the constants of the run"
@@ -304,7 +308,7 @@ impl Observer {
                 return Err(format!(
                     "is bound, as `{}`, to a resource with several indices",
                     parameter.name
-                ))
+                ));
             }
         };
         let ObservedVariable::Global(at) = ObservedVariable::behind(parameter, n) else {
@@ -496,7 +500,7 @@ impl Observer {
             (PredicateKind::State(_), Some(evaluation))
                 if !ObservedVariable::read_by(evaluation, now).any(has_changed) =>
             {
-                return Ok(())
+                return Ok(());
             }
             (PredicateKind::State(p), _) => program.evaluate(p, &now.view()),
             (PredicateKind::Step(a, v), _) => {
@@ -522,7 +526,7 @@ impl Observer {
                 return Err(Failure::Invariant(
                     name.to_string(),
                     self.report(cause, before, &evaluation),
-                ))
+                ));
             }
             Err(fault) => {
                 let why = describe_fault(sources, fault);

@@ -21,14 +21,14 @@ use std::sync::Arc;
 
 use mpcal_values::EvalError;
 
-use self::breadth_first::{monitored_breadth_first, Continuation, Counterexample, SearchResult};
+use self::breadth_first::{Continuation, Counterexample, SearchResult, monitored_breadth_first};
 use self::depth_first::depth_first_until;
 use self::limits::{Deadline, Limits, Phase, Progress};
 use self::liveness::monitor::LivenessMonitor;
 use self::liveness::{CutOff, Lasso, Property};
 use self::memory::MemoryWatch;
 use self::pool::WorkerPool;
-use self::walks::{random_walks_until, Walks};
+use self::walks::{Walks, random_walks_until};
 use crate::model::report::{Report, State, Verdict};
 #[cfg(feature = "interpret")]
 use crate::model::system::Component;

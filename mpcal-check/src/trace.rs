@@ -83,9 +83,9 @@ mod search;
 mod unchecked;
 
 #[allow(deprecated, reason = "earlier releases had these names here")]
-pub use self::compat::{explain, Blocked, Frontier, Question, Recorded, Refusal};
+pub use self::compat::{Blocked, Frontier, Question, Recorded, Refusal, explain};
 pub use self::recording::{BlockedStep, ProcessLog, Recording, Step};
-use self::search::{Outcome, Problem, TraceSearch, HEURISTICS};
+use self::search::{HEURISTICS, Outcome, Problem, TraceSearch};
 use crate::engine::interpreted::Interpreted;
 use crate::model::report::State;
 use crate::model::system::Failure;
@@ -309,7 +309,7 @@ fn solve(
                     origins,
                     messages,
                     unchecked,
-                })
+                });
             }
             Outcome::Stuck {
                 divergence,

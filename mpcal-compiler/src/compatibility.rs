@@ -33,7 +33,7 @@ mod processes;
 mod reassignments;
 mod resolution;
 
-use self::interface::{declares_storage, items, Item};
+use self::interface::{Item, declares_storage, items};
 use crate::back::rust::Layouts;
 use crate::base::source::{Sources, Span};
 use crate::base::stack::with_stack;

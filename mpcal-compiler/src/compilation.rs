@@ -55,10 +55,10 @@ use crate::ir::translated::TranslatedItem;
 use crate::ir::trees::{CheckableModel, Trees};
 use crate::middle::infer::TypedModel;
 use crate::middle::specialize;
+use crate::syntax::File;
 use crate::syntax::ast::{Block, Module};
 use crate::syntax::options::AlgorithmOptions as PlusCalOptions;
 use crate::syntax::region;
-use crate::syntax::File;
 use crate::tools::names::Names;
 
 /// The options of a [`Compilation`].

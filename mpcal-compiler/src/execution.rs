@@ -10,7 +10,7 @@ mod validation;
 pub use self::interpreter::branches::{Arm, Branch};
 pub use self::interpreter::coverage::Coverage;
 #[allow(deprecated, reason = "`mpcal-build` wraps these functions")]
-pub use self::interpreter::exploration::{coverage, explore, ExplorationSummary};
+pub use self::interpreter::exploration::{ExplorationSummary, coverage, explore};
 pub use self::interpreter::fault::Fault;
 pub use self::interpreter::generated::{BackingVariable, Ref};
 #[doc(hidden)]

@@ -35,11 +35,11 @@ mod tools;
 pub mod trees;
 
 #[allow(deprecated, reason = "earlier releases had these names here")]
-pub use self::compat::{problems, Touched};
+pub use self::compat::{Touched, problems};
 #[doc(hidden)]
 pub use back::rust::RustAttributes;
 pub use base::render::render;
-pub use base::source::{DecodeError, Source, Sources, Span, MAX_BYTES};
+pub use base::source::{DecodeError, MAX_BYTES, Source, Sources, Span};
 pub use base::stack::with_stack;
 pub use base::{diagnostic, explain};
 pub use compilation::{Compilation, DeclaredType, Options};
@@ -52,7 +52,7 @@ pub use middle::recorded;
 pub use syntax::{has_plain_algorithm, mentions_mpcal_block, syntax_diagnostics};
 pub use tools::convert::convert;
 #[doc(hidden)]
-pub use tools::distribute::{distribute, Distribution, GeneratedModule, Original};
+pub use tools::distribute::{Distribution, GeneratedModule, Original, distribute};
 pub use tools::format::format;
 pub use tools::violation::violation_note;
 pub use tools::{counterexample, names};

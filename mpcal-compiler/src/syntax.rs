@@ -39,7 +39,7 @@ use crate::base::source::Source;
 use crate::syntax::ast::{Block, Module};
 
 use header::{Dialect, Header};
-use lex::{lex, LexerOutput, Token};
+use lex::{LexerOutput, Token, lex};
 pub(crate) use stale::{checksum_comment, stale_translation};
 
 /// The maximum nesting depth of expressions and statements.

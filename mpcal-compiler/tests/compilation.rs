@@ -19,7 +19,7 @@ mod tested_filters;
 #[path = "compilation/translations.rs"]
 mod translations;
 
-use expect_test::{expect, Expect};
+use expect_test::{Expect, expect};
 use mpcal_compiler::names::Meaning;
 use mpcal_compiler::{Compilation, Options, Rules, Source};
 

@@ -101,8 +101,14 @@ I == INSTANCE Top WITH a <- 1, b <- 2
 ====";
     let modules = [
         ("Base", "---- MODULE Base ---- One == 1 ===="),
-        ("Side", "---- MODULE Side ---- EXTENDS Base Same == One ===="),
-        ("Top", "---- MODULE Top ---- EXTENDS Side, Base CONSTANTS a, b All == <<a, b, Same, One>> ===="),
+        (
+            "Side",
+            "---- MODULE Side ---- EXTENDS Base Same == One ====",
+        ),
+        (
+            "Top",
+            "---- MODULE Top ---- EXTENDS Side, Base CONSTANTS a, b All == <<a, b, Same, One>> ====",
+        ),
     ];
 
     for (value, expected) in [

@@ -72,7 +72,9 @@ const LOOP: &str = "variables x = 0; macro Count() { while (x < 2) { x := x + 1;
 #[test]
 fn a_label_moves_to_a_loop_through_macros_and_blocks() {
     let states = |body: &str| {
-        let text = format!("--mpcal M {{ {LOOP} macro Two() {{ Count(); }} macro Three() {{ {{ Two(); }} }} {body} }}");
+        let text = format!(
+            "--mpcal M {{ {LOOP} macro Two() {{ Count(); }} macro Three() {{ {{ Two(); }} }} {body} }}"
+        );
         let model = Compilation::new(Source::new("m.tla", text), &|_| None, Options::default());
         let tla = model
             .tla()

@@ -7,9 +7,9 @@
 use std::io::{Read, Write};
 use std::sync::Arc;
 
+use flate2::Compression;
 use flate2::read::MultiGzDecoder;
 use flate2::write::GzEncoder;
-use flate2::Compression;
 use mpcal_values::Value;
 
 use crate::machine::{Eval, Failed, Machine, Operator};

@@ -50,7 +50,7 @@ pub use self::path::{Decision, Path, PathFinder};
 pub(crate) use self::scope::Scoped;
 use self::scope::{Scope, Scopes};
 pub(crate) use self::signature::Observer;
-pub(crate) use self::solutions::{accept, Solution, COLLECT};
+pub(crate) use self::solutions::{COLLECT, Solution, accept};
 pub(crate) use self::statements::ProcessCode;
 use self::subactions::Subactions;
 pub use self::temporal::Temporal;

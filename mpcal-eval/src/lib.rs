@@ -50,7 +50,7 @@ pub mod sampling;
 pub mod spec;
 mod value;
 
-pub use self::compile::{explain, Decision, Path, PathFinder, Temporal};
+pub use self::compile::{Decision, Path, PathFinder, Temporal, explain};
 pub use self::difference::Difference;
 pub use self::explanation::{Explanation, Operand, Reason, ReasonKind};
 #[doc(hidden)]

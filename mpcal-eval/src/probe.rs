@@ -4,8 +4,8 @@
 //! that has set its flags, so memo tables hide nothing. All compiled copies of one piece of source text share a flag.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::spec::Location;
 

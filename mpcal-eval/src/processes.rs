@@ -6,8 +6,8 @@
 //! A term always reads the state from before the step. Only [`Statement::Load`] sees the step's own assignments. Each
 //! name is bound at most once on a path through a section, so backtracking need not restore names.
 
-use std::sync::atomic::AtomicBool;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use mpcal_values::Value;
 

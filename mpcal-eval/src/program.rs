@@ -122,38 +122,39 @@ fn behaviour<'s>(
     let mut initial = Vec::new();
     let mut next = Vec::new();
     let mut temporal = Vec::new();
-    let name =
-        match behaviour {
-            Behaviour::InitAndNext(init, relation) => {
-                initial.push(Scoped::closed(&init.term));
-                next.push(Scoped::closed(&relation.term));
-                &relation.name
-            }
-            Behaviour::Specification(NamedTerm { name, term }) => {
-                let error = |message: &str| {
-                    Err(Error::new(
-                        format!("the specification {name} {message}"),
-                        Some(term.location),
-                    ))
-                };
-                for obligation in compiler.obligations(Scoped::closed(term))? {
-                    match obligation {
-                        Obligation::Initially(t) => initial.push(t),
-                        Obligation::Steps { action, .. } => next.push(action),
-                        Obligation::Temporal(t) => temporal.push(t),
-                        Obligation::Invariant(_) => return error(
+    let name = match behaviour {
+        Behaviour::InitAndNext(init, relation) => {
+            initial.push(Scoped::closed(&init.term));
+            next.push(Scoped::closed(&relation.term));
+            &relation.name
+        }
+        Behaviour::Specification(NamedTerm { name, term }) => {
+            let error = |message: &str| {
+                Err(Error::new(
+                    format!("the specification {name} {message}"),
+                    Some(term.location),
+                ))
+            };
+            for obligation in compiler.obligations(Scoped::closed(term))? {
+                match obligation {
+                    Obligation::Initially(t) => initial.push(t),
+                    Obligation::Steps { action, .. } => next.push(action),
+                    Obligation::Temporal(t) => temporal.push(t),
+                    Obligation::Invariant(_) => {
+                        return error(
                             "has a conjunct `[]P`: add `P` and `P'` to its other conjuncts instead",
-                        ),
+                        );
                     }
                 }
-                match (initial.len(), next.len()) {
-                    (0, _) => return error("has no initial predicate"),
-                    (_, 0) => return error("has no conjunct of the form `[][Next]_vars`"),
-                    (_, 1) => name,
-                    _ => return error("has more than one conjunct of the form `[][Next]_vars`"),
-                }
             }
-        };
+            match (initial.len(), next.len()) {
+                (0, _) => return error("has no initial predicate"),
+                (_, 0) => return error("has no conjunct of the form `[][Next]_vars`"),
+                (_, 1) => name,
+                _ => return error("has more than one conjunct of the form `[][Next]_vars`"),
+            }
+        }
+    };
     Ok((
         compiler.initial_predicate(name, &initial),
         compiler.relation(name, &next, Goal::Successors),
@@ -289,7 +290,9 @@ impl Program {
             .filter(|_| spec.dialect == Dialect::Tlc)
         {
             if let Some(location) = compiler.empty_quantifier(Scoped::closed(term)) {
-                let message = format!("the property {name} quantifies over an empty set, so there is nothing to check");
+                let message = format!(
+                    "the property {name} quantifies over an empty set, so there is nothing to check"
+                );
                 return Err(SetupError::Tautology(Error::new(message, Some(location))));
             }
         }

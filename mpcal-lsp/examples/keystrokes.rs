@@ -4,13 +4,13 @@
 //! It types a statement into a model one character at a time, and after each character sends the requests that an
 //! editor would send. If no file is given, it generates a model with 250 archetypes.
 
-use std::sync::mpsc;
 use std::sync::Arc;
+use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use lsp_server::{Message, Notification, Request};
 use mpcal_lsp::{Server, Settings};
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 const URI: &str = "file:///large.tla";
 const METHODS: [&str; 4] = [

@@ -3,9 +3,9 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::panic::{catch_unwind, AssertUnwindSafe};
-use std::sync::mpsc::Receiver;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+use std::sync::mpsc::Receiver;
 
 use gen_lsp_types::{
     DidChangeTextDocumentParams, DidChangeWatchedFilesParams, DidCloseTextDocumentParams,
@@ -90,7 +90,7 @@ impl Server {
             queue.extend(incoming.try_iter().take(capacity));
             match queue.pop_front() {
                 Some(Message::Notification(n)) if n.method == "exit" => {
-                    return self.exit_result("sent `exit`")
+                    return self.exit_result("sent `exit`");
                 }
                 Some(Message::Notification(n)) => self.handle_notification(n),
                 Some(Message::Request(request)) => {

@@ -14,9 +14,9 @@ use gen_lsp_types::Uri;
 use mpcal_compiler::diagnostic::Diagnostic;
 use mpcal_compiler::names::rename::is_configuration_of;
 use mpcal_compiler::{
-    has_plain_algorithm, mentions_mpcal_block, Compilation, DecodeError, Options, Source, Span,
+    Compilation, DecodeError, Options, Source, Span, has_plain_algorithm, mentions_mpcal_block,
 };
-use mpcal_compiler::{SpecCompilation, SpecOptions, MAX_BYTES};
+use mpcal_compiler::{MAX_BYTES, SpecCompilation, SpecOptions};
 
 use crate::settings::Settings;
 use crate::uri;

@@ -44,18 +44,20 @@ pub(crate) fn writer(out: impl Write + Send + 'static) -> Outgoing {
 /// The returned channel is closed at the end of the input or after a framing error.
 pub(crate) fn read_in_background(mut input: impl BufRead + Send + 'static) -> Receiver<Message> {
     let (sender, receiver) = mpsc::channel();
-    std::thread::spawn(move || loop {
-        match read(&mut input) {
-            Ok(Some(message)) => {
-                if sender.send(message).is_err() {
-                    return;
+    std::thread::spawn(move || {
+        loop {
+            match read(&mut input) {
+                Ok(Some(message)) => {
+                    if sender.send(message).is_err() {
+                        return;
+                    }
                 }
-            }
-            Ok(None) => return,
-            Err(error) => {
-                return log(format_args!(
-                    "error: cannot read a message from the editor: {error}"
-                ))
+                Ok(None) => return,
+                Err(error) => {
+                    return log(format_args!(
+                        "error: cannot read a message from the editor: {error}"
+                    ));
+                }
             }
         }
     });
@@ -101,7 +103,7 @@ fn read_header(input: &mut impl BufRead) -> io::Result<Option<u64>> {
             None => {
                 return Err(io::Error::other(format!(
                     "expected a header of at most {MAX_HEADER_BYTES} bytes, found {line:?}"
-                )))
+                )));
             }
         }
     }
@@ -138,7 +140,10 @@ mod tests {
 
     #[test]
     fn an_invalid_body_is_skipped() {
-        check("Content-Length: 3\r\n\r\n{x}Content-Type: x\r\ncontent-length: 14\r\n\r\n{\"method\":\"a\"}", &["a"]);
+        check(
+            "Content-Length: 3\r\n\r\n{x}Content-Type: x\r\ncontent-length: 14\r\n\r\n{\"method\":\"a\"}",
+            &["a"],
+        );
         check(
             &format!("{VALID}Content-Length: 0\r\n\r\n{VALID}"),
             &["a", "a"],

@@ -4,7 +4,7 @@
 
 use std::path::{Path, PathBuf};
 
-use fluent_uri::pct_enc::{encoder, EString, Encoder};
+use fluent_uri::pct_enc::{EString, Encoder, encoder};
 use gen_lsp_types::Uri;
 
 /// Returns the path of a `file:` URI, or `None` if the URI is malformed, has another scheme or names a remote host.

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use lsp_server::Request;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use crate::settings::Settings;
 use crate::uri;

@@ -5,15 +5,15 @@ mod rename;
 
 use std::collections::VecDeque;
 use std::fmt::Write;
-use std::sync::mpsc::{self, Receiver, Sender};
 use std::sync::Arc;
+use std::sync::mpsc::{self, Receiver, Sender};
 use std::time::Duration;
 
-use expect_test::{expect, Expect};
+use expect_test::{Expect, expect};
 use lsp_server::{Message, Notification, Request, RequestId, Response};
 use mpcal_compiler::Rules;
 use mpcal_lsp::{Server, Settings};
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 /// A simulated editor that is connected to an in-process server.
 struct Editor {
@@ -412,9 +412,11 @@ fn diagnostics_offer_quick_fixes() {
 #[test]
 fn quick_fix_adds_a_missing_module() {
     let mut editor = Editor::with_model(&LOCK.replace(", Sequences", ""));
-    assert!(editor
-        .diagnostics(MODEL, Some(1))
-        .contains("add `Sequences`"));
+    assert!(
+        editor
+            .diagnostics(MODEL, Some(1))
+            .contains("add `Sequences`")
+    );
     let everything =
         json!({ "start": { "line": 0, "character": 0 }, "end": { "line": 9, "character": 0 } });
     let params = json!({ "textDocument": { "uri": MODEL }, "range": everything, "context": { "diagnostics": [] } });
@@ -685,7 +687,9 @@ fn command_line_rules_and_configuration_apply() {
         ..Settings::default()
     });
     let model = |steps| {
-        format!("---- MODULE lock ----\nCONSTANT N\n(* --mpcal lock {{ variables n = N; k = 0; {{ l: {steps} }} }} *)\n====\n")
+        format!(
+            "---- MODULE lock ----\nCONSTANT N\n(* --mpcal lock {{ variables n = N; k = 0; {{ l: {steps} }} }} *)\n====\n"
+        )
     };
     editor.open("file:///models/twice.tla", &model("k := 1; k := 2;"));
     expect![[r#"
@@ -829,8 +833,7 @@ fn files_on_disk_are_decoded_and_unreadable_ones_are_errors() {
     );
     write("m.cfg", b"\xEF\xBB\xBFSPECIFICATION Spec\r");
     let mut editor = Editor::start();
-    let model =
-        "---- MODULE m ----\rEXTENDS Folds \\* ours\r(* --mpcal m { variables x = Own; { a: skip; } } *)\r====\r";
+    let model = "---- MODULE m ----\rEXTENDS Folds \\* ours\r(* --mpcal m { variables x = Own; { a: skip; } } *)\r====\r";
     editor.open(&uri("m.tla"), model);
     assert_eq!(editor.diagnostics(&uri("m.tla"), Some(1)), "");
 

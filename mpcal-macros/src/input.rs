@@ -3,7 +3,7 @@
 use mpcal_build::Config;
 use syn::parse::{Parse, ParseStream};
 use syn::punctuated::Punctuated;
-use syn::{bracketed, token, Ident, LitBool, LitStr, Token};
+use syn::{Ident, LitBool, LitStr, Token, bracketed, token};
 
 /// The arguments of `mpcal!`.
 pub(crate) struct MacroInput {

@@ -39,7 +39,7 @@ use self::scope::Scope;
 use self::strictness::{EntryChecks, Strictness};
 pub(crate) use self::system::{Claim, System};
 use crate::problem::Problem;
-use crate::smt::{is_arena_full, Formula, Sort};
+use crate::smt::{Formula, Sort, is_arena_full};
 use crate::symbolic::{Context, Generator, Part, Sequence, Set, Shape, Symbolic, Unsupported};
 
 /// The largest nesting depth of an evaluation.

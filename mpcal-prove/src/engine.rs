@@ -20,8 +20,8 @@ mod witnesses;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use mpcal_eval::spec::Location;
@@ -34,7 +34,7 @@ use self::portfolio::Portfolio;
 use self::schedule::{Attempt, Method};
 pub(crate) use self::vacuity::{Contradiction, Vacuity};
 use crate::problem::Problem;
-use crate::smt::{term_count, Formula};
+use crate::smt::{Formula, term_count};
 use crate::solver::Solvers;
 pub(crate) use crate::symbolic::Unsupported;
 
@@ -199,7 +199,7 @@ impl<'p> Engine<'p> {
                 return Summary {
                     unsupported: vec![reason],
                     ..summary
-                }
+                };
             }
         };
         self.list_caveats(&mut summary);

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use mpcal_compiler::proof::{annotated_names, ProofOptions};
+use mpcal_compiler::proof::{ProofOptions, annotated_names};
 use mpcal_compiler::{Source, SpecOptions};
 
 /// The options of a proof, which correspond to the flags of `mpcal-build prove`.

@@ -15,7 +15,7 @@ mod unifier;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use mpcal_compiler::diagnostic::{nearest, Diagnostic};
+use mpcal_compiler::diagnostic::{Diagnostic, nearest};
 use mpcal_compiler::{Source, Sources, Span, SpecCompilation};
 use mpcal_eval::spec::{Builtin, DefinitionId, NamedTerm, Spec, Term, TermKind};
 use mpcal_values::Value;

@@ -4,13 +4,13 @@
 mod contradiction;
 mod coverage;
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::{self, RecvTimeoutError};
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use mpcal_check::Failure;
-use mpcal_compiler::diagnostic::{count_of, Diagnostic, Severity};
+use mpcal_compiler::diagnostic::{Diagnostic, Severity, count_of};
 use mpcal_compiler::{Source, Span, SpecCompilation};
 
 use crate::encode::may_have_contracts;
@@ -18,9 +18,9 @@ use crate::engine::{Engine, Goal, Open, Settings, Summary, Unsupported, Vacuity}
 use crate::evaluation::{initial_state, set_limits};
 use crate::options::Options;
 use crate::problem::Problem;
-use crate::replay::{mapped_step, search, Instance, Refutation, SearchResult};
+use crate::replay::{Instance, Refutation, SearchResult, mapped_step, search};
 use crate::report::{Counterexample, Error, Report, Verdict};
-use crate::solver::{Solvers, CRASH};
+use crate::solver::{CRASH, Solvers};
 use crate::terms::span;
 
 const STACK_BYTES: usize = 256 << 20;

@@ -19,7 +19,7 @@ use mpcal_values::Value;
 
 pub(crate) use self::instance::Instance;
 pub(crate) use self::mapping::mapped_step;
-pub(crate) use self::search::{search, SearchResult};
+pub(crate) use self::search::{SearchResult, search};
 use crate::engine::{Goal, Open, Witness};
 use crate::evaluation::{find_initial, initial_state, values};
 use crate::options::Options;

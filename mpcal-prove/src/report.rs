@@ -4,8 +4,8 @@ use std::fmt;
 use std::time::Duration;
 
 use mpcal_check::{Explanation, Failure, State};
-use mpcal_compiler::diagnostic::{count_of, Diagnostic};
-use mpcal_compiler::{render, Sources};
+use mpcal_compiler::diagnostic::{Diagnostic, count_of};
+use mpcal_compiler::{Sources, render};
 use mpcal_eval::spec::Spec;
 use mpcal_values::Value;
 

@@ -19,4 +19,4 @@ mod term;
 pub(crate) mod theory;
 
 pub(crate) use self::substitution::Substitution;
-pub(crate) use self::term::{digest, is_arena_full, term_count, Formula, Op, Range, Sort, Symbol};
+pub(crate) use self::term::{Formula, Op, Range, Sort, Symbol, digest, is_arena_full, term_count};

@@ -70,9 +70,13 @@ impl Obstacle {
 
     fn message(&self) -> &str {
         match self {
-            Self::NoSamples => "the model cannot be run with the configured constants; give every constant a value that satisfies the assumptions",
+            Self::NoSamples => {
+                "the model cannot be run with the configured constants; give every constant a value that satisfies the assumptions"
+            }
             Self::Violation(message) => message,
-            Self::Inexpressible => "no candidate excludes one of the counterexamples; add a lemma by hand, and try again",
+            Self::Inexpressible => {
+                "no candidate excludes one of the counterexamples; add a lemma by hand, and try again"
+            }
             Self::Stopped => "the search was cut short; try a longer `--suggest-time`",
         }
     }

@@ -10,9 +10,9 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use h2::RecvStream;
 use h2::client::SendRequest;
 use h2::server::SendResponse;
-use h2::RecvStream;
 use http::{HeaderMap, Request, Response};
 use mpcal_raft::{Config, Replica, StateMachine};
 use serde::{Deserialize, Serialize};

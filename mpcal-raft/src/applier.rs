@@ -11,8 +11,8 @@ mod memory;
 mod snapshotter;
 mod updates;
 
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use mpcal_runtime::host;
 use mpcal_runtime::resource::OutputReceiver;
@@ -25,7 +25,7 @@ use self::interpreter::Interpreter;
 pub(crate) use self::memory::MemoryBackend;
 use self::snapshotter::Snapshotter;
 use self::updates::Updates;
-use crate::error::{Error, Result, DIVERGENCE_CAUSES};
+use crate::error::{DIVERGENCE_CAUSES, Error, Result};
 use crate::group::{Group, Progress};
 use crate::model::{Entry, Machine};
 use crate::parts::applied_file::{AppliedWriter, EntryId};

@@ -7,8 +7,8 @@
 //! Because of it, no peer tells the node of its removal, and any member completes the demotion if its caller is gone.
 
 use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Once;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use tokio::sync::mpsc;
 

@@ -4,8 +4,8 @@ use std::fmt;
 use std::io::{Read, Write};
 use std::ops::Deref;
 
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use crate::state_machine::{Replicated, Sealed};
 

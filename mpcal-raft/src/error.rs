@@ -5,8 +5,7 @@ use std::path::Path;
 
 use mpcal_runtime::value::EvalError;
 
-pub(crate) const DIVERGENCE_CAUSES: &str =
-    "`apply` is not deterministic, a snapshot omits part of the state, or the program has changed without a new \
+pub(crate) const DIVERGENCE_CAUSES: &str = "`apply` is not deterministic, a snapshot omits part of the state, or the program has changed without a new \
      `StateMachine::VERSION`";
 
 /// The words that follow the file's name and fate in the error of a log whose files were deleted or replaced.
@@ -59,7 +58,9 @@ pub enum Error {
     #[error("{0}. Run a version of the program that can read it")]
     Incompatible(String),
     /// [`StateMachine::apply`](crate::StateMachine::apply) has panicked.
-    #[error("`apply` panicked at log entry {index}: {message}. The command is committed, so fix `apply` and restart")]
+    #[error(
+        "`apply` panicked at log entry {index}: {message}. The command is committed, so fix `apply` and restart"
+    )]
     Panicked {
         /// The index of the log entry that holds the command.
         index: u64,

@@ -1,7 +1,7 @@
 //! The metrics of one replica, which are reported through the `metrics` facade.
 //! `docs/raft-monitoring.md` lists them.
 
-use metrics::{counter, describe_counter, describe_gauge, gauge, Counter, Gauge};
+use metrics::{Counter, Gauge, counter, describe_counter, describe_gauge, gauge};
 
 /// The handles of the metrics that have the labels `group` and `node`.
 pub(crate) struct GroupMetrics {

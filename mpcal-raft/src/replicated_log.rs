@@ -14,7 +14,7 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 
 use mpcal_runtime::deploy::{BoxError, LibraryResource, ResourceContext};
-use mpcal_runtime::resource::{input, output, Durable, DurableLog, Input, Output};
+use mpcal_runtime::resource::{Durable, DurableLog, Input, Output, input, output};
 use mpcal_runtime::value::{Data, Value};
 use mpcal_runtime::{Abort, Durability, Error, MappingMacro, Section, StepResult};
 use tokio::sync::watch;
@@ -23,7 +23,7 @@ use self::backlog::Cursor;
 use self::relay::{Acknowledgement, Relay};
 use self::replacement::ReplacementNotes;
 pub use self::seed::LogSeed;
-use crate::{codec, Config};
+use crate::{Config, codec};
 
 /// The capacity of each queue between the critical sections and the relay.
 const QUEUE_CAPACITY: usize = 1024;

@@ -13,7 +13,7 @@ use mpcal_runtime::host;
 use mpcal_runtime::resource::{InputSender, OutputReceiver};
 use mpcal_runtime::value::Seq;
 use parking_lot::Mutex;
-use tokio::sync::{mpsc, oneshot, Notify};
+use tokio::sync::{Notify, mpsc, oneshot};
 
 use self::batch::Batch;
 use crate::admission::{Call, CommandQueue};
@@ -21,7 +21,7 @@ use crate::codec::{self, EncodedOutput};
 use crate::error::{Error, Result};
 use crate::group::{Group, Progress};
 use crate::ledger::{KeyedCommand, Proposal};
-use crate::model::{Command, Payload, Request, NOBODY};
+use crate::model::{Command, NOBODY, Payload, Request};
 use crate::storage::random_id;
 
 /// The number of reads that can be queued. Further callers wait.

@@ -11,11 +11,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpcal_runtime::host;
-use mpcal_sim::linearizability::{linearize, Object, Operation, Verdict};
+use mpcal_sim::linearizability::{Object, Operation, Verdict, linearize};
 use mpcal_sim::simulation::{Faults, Simulation};
 use parking_lot::Mutex;
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use self::common_log::CommonLog;
 use crate::codec;
@@ -440,7 +440,7 @@ where
         Verdict::Unknown => {
             return Err(format!(
                 "linearizability was not decided in {SEARCH_LIMIT:?}"
-            ))
+            ));
         }
         Verdict::NotLinearizable(prefix) => prefix,
     };

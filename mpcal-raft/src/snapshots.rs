@@ -13,8 +13,8 @@ use std::io::{self, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
 use mpcal_runtime::host::{self, Access, DiskFile};
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 pub(crate) use self::header::{Header, Kind};
 pub(crate) use self::state::{Export, SnapshotState};

@@ -1,7 +1,7 @@
 //! The trait that a replicated type implements.
 
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 /// A deterministic state machine, of which each member of a group holds a copy in memory.
 ///

@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use mpcal_runtime::resource::Durable;
 use mpcal_runtime::value::{Data, Function, Seq};
 use mpcal_runtime::wal::{Wal, WalConfig};
-use mpcal_runtime::{atomically, host, MappingMacro};
+use mpcal_runtime::{MappingMacro, atomically, host};
 
 use crate::config::Settings;
 use crate::error::{Error, Result};
-use crate::model::{Configuration, Constants, Entry, Identity, Member, Snapshot, NOBODY};
+use crate::model::{Configuration, Constants, Entry, Identity, Member, NOBODY, Snapshot};
 use crate::parts::term_ids::StoredIds;
 
 /// Opens the log in the node's data directory, after creating both if necessary.

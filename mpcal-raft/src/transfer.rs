@@ -4,8 +4,8 @@
 //! disk, which the model allows: later messages may overtake a snapshot.
 
 use std::io::Cursor;
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use mpcal_runtime::health::DropCause;
@@ -19,7 +19,7 @@ use crate::group::Group;
 use crate::ledger::Membership;
 use crate::model::{Envelope, Message};
 use crate::probe;
-use crate::snapshots::{Kind, CHUNK_BYTES};
+use crate::snapshots::{CHUNK_BYTES, Kind};
 use crate::transport::{Route, Transport};
 
 /// The time limits of the attempts to fetch one chunk, in seconds.

@@ -12,7 +12,7 @@ use mpcal_runtime::health::{DropCause, Problem};
 use mpcal_runtime::host::{self, Address, Channels, Listener};
 use mpcal_runtime::resource::{Delivery, Durable, MailboxConfig, Mailboxes, Peers, Rpc};
 use mpcal_runtime::value::{Function, Str};
-use mpcal_runtime::{atomically, Identity, MappingMacro};
+use mpcal_runtime::{Identity, MappingMacro, atomically};
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 

@@ -42,7 +42,7 @@ impl<A: Archetype> Driver<A> {
     }
 }
 
-pub use self::hash::{hash_bits, model_hash, ModelHash};
+pub use self::hash::{ModelHash, hash_bits, model_hash};
 
 #[cfg(not(feature = "runtime"))]
 mod hash {
@@ -148,7 +148,9 @@ macro_rules! __builder {
 #[doc(hidden)]
 pub fn required<T>(value: Option<T>, archetype: &str, parameter: &str) -> crate::value::Eval<T> {
     let missing = || {
-        format!("the parameter `{parameter}` of `{archetype}` is missing: call `.{parameter}(…)` before `.build()`")
+        format!(
+            "the parameter `{parameter}` of `{archetype}` is missing: call `.{parameter}(…)` before `.build()`"
+        )
     };
     value.ok_or_else(|| crate::value::EvalError(missing()))
 }

@@ -441,7 +441,7 @@ where
                             Ok(()) => view.written.push(self.value(at)),
                             Err(Abort::Retry | Abort::Conflict) => blocked = true,
                             Err(Abort::Fatal(error)) => {
-                                return Err(self.violation("random", &error.to_string()))
+                                return Err(self.violation("random", &error.to_string()));
                             }
                         }
                     } else {
@@ -473,7 +473,7 @@ where
                     _ => {
                         return Err(
                             self.violation("random", "an uncontended section failed to commit")
-                        )
+                        );
                     }
                 }
             }

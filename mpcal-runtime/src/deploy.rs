@@ -82,7 +82,7 @@ pub use self::embedded::seam;
 pub use self::error::{BoxError, Error, Result};
 pub use self::library::{LibraryResource, ResourceContext};
 pub use self::membership::Member;
-use self::model::{typed, AnyModel};
+use self::model::{AnyModel, typed};
 pub use self::node::{BindContext, NodeHandle, Process, ProcessHandle};
 #[cfg(feature = "deploy")]
 pub use self::program::{NodeOptions, SpawnedNode};
@@ -282,9 +282,9 @@ impl<M: Wiring> Deployment<M> {
         mut self,
         binding: &'static str,
         make: impl Fn(&BindContext<M::Constants, Id>) -> Result<Erased<I, R, W>, BoxError>
-            + Send
-            + Sync
-            + 'static,
+        + Send
+        + Sync
+        + 'static,
     ) -> Self {
         let binder: Binder<I, R, W> = Box::new(move |core, target| {
             let context = BindContext {

@@ -7,9 +7,9 @@
 //! boxed futures. Steps stay generic, for speed.
 
 pub use crate::__builder as builder;
-pub use crate::compat::{model_hash, ModelHash};
+pub use crate::compat::{ModelHash, model_hash};
 pub use crate::deploy::{self, wiring};
-pub use crate::exec::initial::{initial, AnyElement, InitialChoice};
+pub use crate::exec::initial::{AnyElement, InitialChoice, initial};
 pub use crate::resource::{Hears, Says, Shared};
 pub use crate::standard;
 pub use crate::txn::choices;
@@ -39,7 +39,7 @@ pub use indexed::Indexed;
 pub use memo::Memo;
 pub use mirrored::{Mirrored, StatePart};
 pub use own_variable::{OwnVariable, Variable};
-pub use state_schema::{state_schema, FrameSchema};
+pub use state_schema::{FrameSchema, state_schema};
 
 /// Wraps a string literal in a `Value`, the type that can hold any TLA+ value.
 pub fn text(text: &'static str) -> Value {

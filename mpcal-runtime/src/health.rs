@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 #[doc(hidden)]
 pub use self::link::{DropCause, LinkStatus, OutboxStatus};
 #[doc(hidden)]
-pub use self::log::{ProblemLog, INSPECTION_INTERVAL};
+pub use self::log::{INSPECTION_INTERVAL, ProblemLog};
 
 /// A fault that a node has found, and that lasts until its cause is removed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -38,7 +38,7 @@ use std::net::SocketAddr;
 use std::ops::Range;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{ready, Context, Poll};
+use std::task::{Context, Poll, ready};
 use std::time::{Duration, SystemTime};
 
 use tokio::task::AbortHandle;
@@ -46,20 +46,20 @@ use tokio::time::Instant;
 
 #[cfg(feature = "swim")]
 pub(crate) use self::clock::time_of_day;
+pub use self::clock::{Sleep, TimedOut, now, sleep, timeout};
 pub(crate) use self::clock::{after, sleep_until};
-pub use self::clock::{now, sleep, timeout, Sleep, TimedOut};
 pub use self::datagram::{DatagramSocket, Datagrams};
 pub(crate) use self::disk::read_to_string;
-pub use self::disk::{disk, Access, Disk, DiskFile};
+pub use self::disk::{Access, Disk, DiskFile, disk};
 use self::inspection::{Inspection, LogPosition, StepEffects};
 pub use self::network::{Accept, Address, AddressError, Channels, Duplex, Listener, Stream};
 pub(crate) use self::network::{
-    Admission, Dial, Gate, HandshakeStage, Members, PeerPosition, PendingHandshakes, Warnings,
-    RESOLVE_INTERVAL,
+    Admission, Dial, Gate, HandshakeStage, Members, PeerPosition, PendingHandshakes,
+    RESOLVE_INTERVAL, Warnings,
 };
+use self::os::Os;
 #[doc(hidden)]
 pub use self::os::raise_open_file_limit;
-use self::os::Os;
 pub(crate) use self::os::{create_private_file, handoff, on_each_tick};
 pub(crate) use crate::base::warning::log_warning;
 

@@ -46,7 +46,7 @@ mod txn;
 pub mod wal;
 
 #[allow(deprecated, reason = "earlier releases had these names here")]
-pub use self::compat::{witness, Class, Core, Ended, Step, Stop, Witnessed};
+pub use self::compat::{Class, Core, Ended, Step, Stop, Witnessed, witness};
 pub use mpcal_values as value;
 
 pub use crate::base::error::{Abort, Error, StepResult};
@@ -59,7 +59,7 @@ pub use crate::exec::stepper::{Outcome, Stepper};
 pub use crate::host::inspection::{Inspection, LogPosition, StepEffects};
 pub use crate::step_log::StepLog;
 pub use crate::txn::atomically::atomically;
-pub use crate::txn::binding::{record_accesses, Access, AccessRecorder, Binding, Bound, Resource};
+pub use crate::txn::binding::{Access, AccessRecorder, Binding, Bound, Resource, record_accesses};
 pub use crate::txn::cell::{Cell, CellHeader, OutsideChange};
 pub use crate::txn::durable::{DurableCell, DurableHandle};
 pub use crate::txn::mapping::{Durability, MappingMacro, PlainVariable};

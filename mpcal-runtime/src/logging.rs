@@ -11,7 +11,7 @@ use tracing_subscriber::layer::SubscriberExt;
 
 use crate::base::log_queue::STANDARD_ERROR;
 #[doc(hidden)]
-pub use crate::base::log_queue::{non_blocking, non_blocking_with, NonBlocking};
+pub use crate::base::log_queue::{NonBlocking, non_blocking, non_blocking_with};
 
 /// The longest time that [`flush`] waits.
 const FLUSH_TIME: Duration = Duration::from_secs(1);
@@ -52,6 +52,8 @@ pub fn init() {
         tracing_subscriber::registry().with(lines).with(filter),
     );
     if let (Ok(()), Err(error)) = (installed, parsed) {
-        tracing::warn!("ignoring RUST_LOG={setting:?}: {error}; write a level, or `target=level` pairs with commas");
+        tracing::warn!(
+            "ignoring RUST_LOG={setting:?}: {error}; write a level, or `target=level` pairs with commas"
+        );
     }
 }

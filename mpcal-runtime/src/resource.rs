@@ -29,14 +29,14 @@ pub use crdt::{
 pub use durable::files::Files;
 pub use durable::{Durable, DurableLog};
 pub use local::batched::Batched;
-pub(crate) use local::channel::{backlog::Backlog, SizeLimit};
-pub use local::channel::{input, link, output, Input, InputSender, Output, OutputReceiver};
+pub use local::channel::{Input, InputSender, Output, OutputReceiver, input, link, output};
+pub(crate) use local::channel::{SizeLimit, backlog::Backlog};
 pub use local::client::{AnswerError, Client};
 pub use local::dummy::{Dummy, Placeholder};
 pub use local::each::Each;
 pub use local::family::Family;
 pub use local::nested::{Merge, Nested, Protocol};
-pub use local::seam::{seam, Hears, Says};
+pub use local::seam::{Hears, Says, seam};
 pub use local::shared::Shared;
 pub use local::ticker::Ticker;
 pub use local::timer::Timer;

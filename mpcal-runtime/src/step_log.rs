@@ -21,12 +21,12 @@ use std::path::Path;
 use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
 
+use mpcal_values::Schema;
 use mpcal_values::opaque::abbreviating;
 use mpcal_values::steps::{
     Access, Cause, Digest, Frame, Merge, MessageId, Parameter, ReplicaVersion, Step,
 };
 use mpcal_values::steps::{CAUSES, DIGEST, MERGE};
-use mpcal_values::Schema;
 use parking_lot::Mutex;
 use serde::Serialize;
 use xxhash_rust::xxh3::xxh3_64_with_seed;

@@ -54,22 +54,22 @@ use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, Waker};
 
 use parking_lot::Mutex;
-use tokio::sync::{oneshot, Notify};
+use tokio::sync::{Notify, oneshot};
 
 pub use self::barrier::FlushBarrier;
 pub use self::byte_migration::Part;
 use self::catalog::Catalog;
-pub(crate) use self::catalog::{name_in_use, ChangeEmitter, LoggedResource, INTENTION};
+pub(crate) use self::catalog::{ChangeEmitter, INTENTION, LoggedResource, name_in_use};
 pub(crate) use self::content::ResourceContent;
-pub(crate) use self::cut::{check_records, CutFile, LogEnd, WeakWal};
+pub(crate) use self::cut::{CutFile, LogEnd, WeakWal, check_records};
 use self::deferred::DeferredQueue;
-pub(crate) use self::entry::encode_in_chunks;
 pub use self::entry::Entry;
+pub(crate) use self::entry::encode_in_chunks;
 use self::files::LogFiles;
 use self::log_file::{LogFile, Observer};
 use self::read::LogContents;
 use self::schema::Migrations;
-pub(crate) use self::schema::{resolve, Converter, Layout, ResourceTypes, PAYLOAD};
+pub(crate) use self::schema::{Converter, Layout, PAYLOAD, ResourceTypes, resolve};
 use self::watermark::WatermarkFile;
 pub(crate) use self::writer::DeferredNotify;
 use self::writer::WalWriter;

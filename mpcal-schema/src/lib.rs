@@ -21,7 +21,7 @@ mod conflict;
 mod pairing;
 mod shape;
 
-pub use choice::{choose, fit, Choice, Fit, Input};
-pub use conflict::{check_compatible, Conflict};
+pub use choice::{Choice, Fit, Input, choose, fit};
+pub use conflict::{Conflict, check_compatible};
 pub use pairing::{are_paired, have_disjoint_tags};
 pub use shape::{Kind, Shape, Type};

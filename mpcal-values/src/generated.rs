@@ -498,7 +498,7 @@ pub use crate::{
     __optional_order as optional_order, __record as record, __shapes as shapes,
     __some_field as some_field, __tags as tags,
 };
-use crate::{abridged, Data, Eval, EvalError, Schema, Set, Value};
+use crate::{Data, Eval, EvalError, Schema, Set, Value, abridged};
 
 /// Returns `true` if `value` is an element of the opaque set `name`, for which the configuration lists `samples`.
 #[must_use]

@@ -46,9 +46,9 @@ pub use value::text::Str;
 /// Helper types that appear in the method signatures of this crate's collections and of [`Schema`]. Most of them are
 /// iterators.
 pub mod parts {
+    pub use crate::persistent::Item;
     pub use crate::persistent::iter::Iter as ChunkIter;
     pub use crate::persistent::list::List;
-    pub use crate::persistent::Item;
     pub use crate::value::function::Iter as FunctionIter;
     pub use crate::value::schema::Shape;
     pub use crate::value::set::{Bits, Iter as SetIter};

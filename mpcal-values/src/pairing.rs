@@ -74,10 +74,6 @@ impl Pairing {
             return key;
         }
         self.open_count -= 1;
-        if key == NO_KEY {
-            AMBIGUOUS
-        } else {
-            key
-        }
+        if key == NO_KEY { AMBIGUOUS } else { key }
     }
 }

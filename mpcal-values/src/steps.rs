@@ -18,7 +18,7 @@ use std::sync::Arc;
 use serde::de::DeserializeSeed;
 use serde::{Deserialize, Serialize};
 
-pub use self::causality::{Cause, Digest, Merge, MessageId, ReplicaVersion, CAUSES, DIGEST, MERGE};
+pub use self::causality::{CAUSES, Cause, DIGEST, Digest, MERGE, Merge, MessageId, ReplicaVersion};
 use crate::{Data, Schema, Value};
 
 /// The magic bytes at the start of a step log, which include the format version.

@@ -36,4 +36,4 @@ pub use self::document::{
     OutcomeKind, Reason, SourceId, SpanId, Step, StepKind, VariableId,
 };
 pub use self::run::Run;
-pub use self::value::{abbreviate, Json};
+pub use self::value::{Json, abbreviate};

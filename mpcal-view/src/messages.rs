@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use mpcal_values::{Str, Value};
 
 use crate::document::{LaneId, Message};
-use crate::value::{entry, place, Json};
+use crate::value::{Json, entry, place};
 
 /// The names of the record fields that hold the id of a message's receiver.
 const ADDRESS_FIELDS: [&str; 8] = [

@@ -11,7 +11,7 @@ use crate::document::{
     OutcomeKind, SourceId, SourceRecord, SpanId, Step, StepKind, StepRecord, Variable, VariableId,
 };
 use crate::messages::Ledger;
-use crate::value::{place, Json};
+use crate::value::{Json, place};
 
 /// A run under construction. See the [crate documentation](crate) for an example.
 pub struct Run {

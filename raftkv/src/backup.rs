@@ -8,7 +8,7 @@ mod records;
 
 use std::collections::BTreeSet;
 
-use anyhow::{bail, ensure, Context, Result};
+use anyhow::{Context, Result, bail, ensure};
 use mpcal_runtime::value::{Function, Seq, Set, Str};
 
 pub use self::file::{Encoder, Header, Reader};
@@ -171,7 +171,10 @@ fn insert_key(store: &mut Store, record: KeyRecord, revision: i64) -> Result<()>
         name()
     );
     ensure!(
-        (1..=MAX_REVISION).contains(&version) && 1 <= created && created <= modified && modified <= revision,
+        (1..=MAX_REVISION).contains(&version)
+            && 1 <= created
+            && created <= modified
+            && modified <= revision,
         "the key \"{}\" has version {version} and revisions {created} and {modified}, in a backup of revision {revision}",
         name()
     );

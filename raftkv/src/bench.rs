@@ -8,11 +8,11 @@ mod report;
 mod servers;
 mod workload;
 
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 pub(crate) use arguments::{Arguments, EXAMPLES};
 use hdrhistogram::Histogram;
 use parking_lot::Mutex;

@@ -26,12 +26,12 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use mpcal_runtime::Node;
 use mpcal_runtime::host::{self, Address};
 use mpcal_runtime::resource::{
-    input, output, Family, Input, InputSender, Output, OutputReceiver, Secret, Timer,
+    Family, Input, InputSender, Output, OutputReceiver, Secret, Timer, input, output,
 };
 use mpcal_runtime::value::{Seq, Str};
-use mpcal_runtime::Node;
 use parking_lot::Mutex;
 use serde::Serialize;
 use tokio::task::JoinSet;
@@ -45,7 +45,7 @@ use crate::raft::{
     Request, Sometimes,
 };
 use crate::wire::{
-    self, ClientRequest, Reader, ServerResponse, Status, Writer, MAX_ACTIONS, MAX_FRAME,
+    self, ClientRequest, MAX_ACTIONS, MAX_FRAME, Reader, ServerResponse, Status, Writer,
 };
 use crate::{defaults, network, store, text};
 
@@ -593,7 +593,7 @@ async fn read_replies(
                     .lock()
                     .is_some_and(|since| host::now() - since >= RECONNECT_TIMEOUT) =>
             {
-                return Err(elapsed.into())
+                return Err(elapsed.into());
             }
             Err(_) => {}
         }

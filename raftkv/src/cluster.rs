@@ -5,14 +5,14 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{anyhow, bail, ensure, Context, Result};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use mpcal_raft::parts::applied_file::AppliedFile;
 use mpcal_raft::parts::heartbeat;
 use mpcal_raft::parts::link::Outbox;
 use mpcal_raft::parts::roll_call::RollCall;
 use mpcal_raft::parts::term_ids::TermIds;
 use mpcal_runtime::host::{self, Address, Channels, Listener};
-use mpcal_runtime::resource::{input, output, InputSender, Shared};
+use mpcal_runtime::resource::{InputSender, Shared, input, output};
 use mpcal_runtime::{Node, StepLog};
 use tokio::task::JoinSet;
 
@@ -39,7 +39,7 @@ use crate::gateway_access::GatewayAccess;
 use crate::handle::HandleParts;
 use crate::network::{ClientAddresses, Network};
 use crate::problems;
-use crate::raft::{self, Constants, ServerParameters, NOBODY};
+use crate::raft::{self, Constants, NOBODY, ServerParameters};
 use crate::read_lease::{Promise, Promised};
 use crate::settings::{ClientListener, ConsensusSettings, InitialMember, Settings};
 use crate::signal;

@@ -4,7 +4,7 @@ use std::io::Write;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use anyhow::{bail, ensure, Context, Result};
+use anyhow::{Context, Result, bail, ensure};
 use raftkv::client::{Client, Entry, Error};
 use raftkv::config;
 use raftkv::model::Wish;
@@ -12,8 +12,8 @@ use raftkv::wire::{ClientRequest, Status};
 use serde_json::json;
 use tokio::time::{sleep, timeout};
 
-use crate::client_arguments::Connection;
 use crate::NO_SUCH_KEY;
+use crate::client_arguments::Connection;
 
 /// Connects to the cluster that the command-line options describe.
 pub(crate) async fn client(connection: &Connection) -> Result<Client> {
@@ -127,7 +127,9 @@ pub(crate) async fn status(connection: &Connection) -> Result<()> {
                     Some(leader) => format!("follows {leader}"),
                     None => "knows no leader".to_owned(),
                 };
-                say!("server {id} on {address} {role} in term {term}: entry {last}, snapshot at {snapshot}");
+                say!(
+                    "server {id} on {address} {role} in term {term}: entry {last}, snapshot at {snapshot}"
+                );
             }
             Err(error) => say!("server {id} on {address} does not answer: {error}"),
         }
@@ -217,7 +219,9 @@ async fn change_membership(client: &Client, server: i64, joins: bool) -> Result<
             continue;
         }
         if status.server == server {
-            bail!("cannot remove server {server} because it is the leader; run `raftkv transfer` first");
+            bail!(
+                "cannot remove server {server} because it is the leader; run `raftkv transfer` first"
+            );
         }
         client
             .send_request(

@@ -38,7 +38,7 @@ use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use mpcal_runtime::host::Address;
 use mpcal_runtime::resource::{Secret, Tls};
 use serde::Deserialize;

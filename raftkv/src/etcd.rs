@@ -25,14 +25,14 @@ mod transaction;
 mod watch;
 mod write_window;
 
-pub use self::auth::bootstrap_password;
 pub(crate) use self::auth::AuthState;
+pub use self::auth::bootstrap_password;
 #[allow(deprecated, reason = "earlier releases had these names here")]
 pub use self::compat::Door;
 pub use self::error::EtcdError;
 use std::sync::Arc;
 
-use anyhow::{anyhow, Result};
+use anyhow::{Result, anyhow};
 use mpcal_runtime::host::{self, Listener};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;

@@ -9,8 +9,8 @@ mod large_reads;
 use std::collections::{HashMap, HashSet};
 use std::io;
 use std::net::IpAddr;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use mpcal_runtime::host::{self, Listener, Stream};
@@ -20,7 +20,7 @@ use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
-use self::large_reads::{is_large_read, LargeRead};
+use self::large_reads::{LargeRead, is_large_read};
 use crate::compat::{to_current, to_released};
 use crate::connections::{self, ConnectionLimit};
 use crate::gateway_access::GatewayAccess;
@@ -29,7 +29,7 @@ use crate::network::ClientAddresses;
 use crate::raft::{Failure, Machine, ReplyRecord, Request, Store};
 use crate::state;
 use crate::wire::{
-    self, ClientRequest, Reader, ServerResponse, Watch, Welcome, Writer, WATCH_POLL_TIMEOUT,
+    self, ClientRequest, Reader, ServerResponse, WATCH_POLL_TIMEOUT, Watch, Welcome, Writer,
 };
 
 /// The maximum number of client sessions that may share one connection to this server.

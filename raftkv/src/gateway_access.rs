@@ -16,8 +16,7 @@ use crate::settings::Settings;
 use crate::throttle::Throttle;
 use crate::{range_limit, state, store};
 
-const REFUSAL: &str =
-    "the cluster authenticates its clients, but has no `secret_file` with which to authenticate this \
+const REFUSAL: &str = "the cluster authenticates its clients, but has no `secret_file` with which to authenticate this \
                        one: set that, or use an etcd client";
 
 /// The check of whether raftkv's own protocol is open.

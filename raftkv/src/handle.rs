@@ -23,7 +23,7 @@ use crate::consensus::raft_log::RaftLog;
 use crate::consensus::recovery::RecoveryGate;
 use crate::consensus::sessions::Sessions;
 use crate::model;
-use crate::raft::{Command, Configuration, Entry, Machine, Order, Outcome, Snapshot, NOBODY};
+use crate::raft::{Command, Configuration, Entry, Machine, NOBODY, Order, Outcome, Snapshot};
 use crate::signal;
 use crate::wire::Status;
 

@@ -15,9 +15,9 @@ use anyhow::{Context, Result};
 use mpcal_runtime::logging::{self, NonBlocking};
 use raftkv::config::Options;
 use tracing::Level;
+use tracing_subscriber::Layer;
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::SubscriberExt;
-use tracing_subscriber::Layer;
 
 use self::json::JsonFormat;
 use self::rotation::Rotation;

@@ -10,7 +10,7 @@ use mpcal_runtime::resource::Peers;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use crate::topology::{is_position, Cluster};
+use crate::topology::{Cluster, is_position};
 
 /// The socket address that stands for a name that has not been resolved. No connection to it succeeds.
 pub(crate) const UNRESOLVED: SocketAddr =

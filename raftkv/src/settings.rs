@@ -13,7 +13,7 @@ pub(crate) use self::credentials::{CredentialChange, PeerTls};
 pub(crate) use self::exposure::is_loopback;
 pub use self::storage::{AutoCompaction, StorageSettings};
 pub(crate) use self::tls::EtcdProfile;
-pub use self::tls::{outgoing_tls, ClientTls};
+pub use self::tls::{ClientTls, outgoing_tls};
 
 /// The settings of one server.
 #[derive(Clone)]

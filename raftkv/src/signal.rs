@@ -2,4 +2,4 @@
 
 #[doc(inline)]
 pub use mpcal_raft::parts::signal::Receiver;
-pub(crate) use mpcal_raft::parts::signal::{channel, Sender};
+pub(crate) use mpcal_raft::parts::signal::{Sender, channel};

@@ -12,7 +12,7 @@ use mpcal_runtime::resource::Shared;
 pub(crate) use self::past::{PastIndex, View};
 use crate::raft::{Action, Blob, Change, Command, Delta, Machine, Store};
 use crate::signal;
-use crate::store::{KeyRange, CORRUPT_ALARM};
+use crate::store::{CORRUPT_ALARM, KeyRange};
 
 /// Read access to this server's copy of the key-value store, with a way to wait for changes. The copy may lag behind
 /// the leader's.

@@ -4,15 +4,15 @@ use std::io::Write;
 use std::process::ExitCode;
 use std::str::FromStr;
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 use mpcal_runtime::value::Seq;
 use raftkv::model::{self, ConditionPart, ConditionRelation};
 use raftkv::text;
 use serde_json::json;
 
+use crate::NO_SUCH_KEY;
 use crate::client_arguments::Connection;
 use crate::command::client;
-use crate::NO_SUCH_KEY;
 
 /// A transaction's condition, parsed from text such as `version(key) = 3`.
 #[derive(Clone, Debug)]
@@ -47,7 +47,7 @@ impl FromStr for Condition {
             other => {
                 return Err(format!(
                     "unknown field `{other}`: expected `value`, `version`, `created` or `modified`"
-                ))
+                ));
             }
         };
         let (value, number) = match part {
@@ -104,7 +104,7 @@ impl FromStr for ActionArgument {
             _ => {
                 return Err(format!(
                     "unknown action `{verb}`: expected `put`, `get` or `delete`"
-                ))
+                ));
             }
         }))
     }

@@ -13,7 +13,7 @@
 mod compat;
 
 #[allow(deprecated, reason = "earlier releases had these names here")]
-pub use self::compat::{is_short, receive, Ask, Tell, QUIET};
+pub use self::compat::{Ask, QUIET, Tell, is_short, receive};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
@@ -307,19 +307,29 @@ pub(crate) async fn accept_any(
                 let [client, server] = secret.frame_keys(PURPOSE_WITH_MACS, &[&nonce, &theirs]);
                 authenticate_frames(&mut reader, &mut writer, client, server);
                 writer.send(welcome).await?;
-                return Ok(AcceptedClient { reader, writer, has_secret: true });
+                return Ok(AcceptedClient {
+                    reader,
+                    writer,
+                    has_secret: true,
+                });
             }
             Err(other_secret)
         }
         VERSION => match proven_secret(&[PURPOSE, &nonce]) {
             Some(_) if is_wire_5_allowed() => {
-                tracing::warn!("an older client does not authenticate its frames: upgrade it, then remove --allow-wire-5");
+                tracing::warn!(
+                    "an older client does not authenticate its frames: upgrade it, then remove --allow-wire-5"
+                );
                 Ok(true)
             }
             _ if admits_anonymous => Ok(false),
-            Some(_) => Err("this client does not authenticate its frames: upgrade it, or start the server with --allow-wire-5"),
+            Some(_) => Err(
+                "this client does not authenticate its frames: upgrade it, or start the server with --allow-wire-5",
+            ),
             None if proof.is_some() => Err(other_secret),
-            None => Err("the server requires a secret, but the client has none: pass --secret-file"),
+            None => {
+                Err("the server requires a secret, but the client has none: pass --secret-file")
+            }
         },
         _ => Err("the server has another version of raftkv"),
     };
@@ -402,7 +412,9 @@ pub(crate) async fn connect_to(
             return Err(denied(why.to_owned()));
         }
         Some(_) => {
-            tracing::warn!("server {to} does not authenticate its frames: upgrade it, then remove --allow-wire-5")
+            tracing::warn!(
+                "server {to} does not authenticate its frames: upgrade it, then remove --allow-wire-5"
+            )
         }
         None => {}
     }

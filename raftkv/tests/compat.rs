@@ -10,9 +10,9 @@ use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
-use crate::cluster::{raftkv, text, Cluster, TIMEOUT};
+use crate::cluster::{Cluster, TIMEOUT, raftkv, text};
 
 /// The releases whose program was recorded.
 const RELEASES: [&str; 4] = ["b166118", "13e1d832", "c482939a", "fe91360a"];

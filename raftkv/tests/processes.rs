@@ -14,7 +14,7 @@ use raftkv::model::Wish;
 use raftkv::wire::ClientRequest;
 use serde_json::json;
 
-use crate::cluster::{free_port, raftkv, text, Cluster};
+use crate::cluster::{Cluster, free_port, raftkv, text};
 
 #[test]
 fn a_cluster_survives_the_death_of_its_leader() {

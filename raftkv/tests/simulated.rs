@@ -16,10 +16,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{bail, Result};
+use anyhow::{Result, bail};
+use mpcal_check::Interpreted;
 use mpcal_check::linearizability::Operation;
 use mpcal_check::simulation::{self, Faults, Liveness, PermanentFault, Simulation, World};
-use mpcal_check::Interpreted;
 use mpcal_runtime::host::{self, Access};
 use parking_lot::Mutex;
 use raftkv::client::{Client, Error};
@@ -51,11 +51,7 @@ fn seed_count(nightly: u64) -> u64 {
 ///
 /// The run of seed 1 is short enough for CI. The length depends only on the seed, so that a seed reproduces a failure.
 fn command_count(seed: u64) -> u64 {
-    if seed == 1 {
-        5
-    } else {
-        30
-    }
+    if seed == 1 { 5 } else { 30 }
 }
 
 /// Returns the default fault mix. Faults are frequent, because an election takes about 0.1 s and each run should have

@@ -9,11 +9,11 @@ use std::fs::File;
 use std::io::Write;
 use std::time::{Duration, Instant};
 
+use mpcal_runtime::MappingMacro;
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::resource::DurableLog;
 use mpcal_runtime::value::Seq;
 use mpcal_runtime::wal::{Wal, WalConfig};
-use mpcal_runtime::MappingMacro;
 use mpcal_tests::ledger::Ledger;
 use tokio::runtime::Builder;
 use tokio::task::JoinSet;

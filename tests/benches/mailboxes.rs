@@ -14,9 +14,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::{SinkExt, StreamExt};
+use mpcal_runtime::Node;
 use mpcal_runtime::resource::{MailboxConfig, Mailboxes};
 use mpcal_runtime::value::{Seq, Str};
-use mpcal_runtime::Node;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinSet;

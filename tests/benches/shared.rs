@@ -11,7 +11,7 @@ use std::sync::{Arc, Barrier};
 use std::thread;
 use std::time::Instant;
 
-use mpcal_runtime::resource::{input, output, Input, Output, Shared};
+use mpcal_runtime::resource::{Input, Output, Shared, input, output};
 use mpcal_runtime::{Archetype, Driver, Progress};
 use parking_lot::Mutex;
 

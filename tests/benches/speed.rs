@@ -8,7 +8,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use criterion::{criterion_group, criterion_main, Criterion, Throughput};
+use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use mpcal_runtime::resource::{MailboxConfig, Mailboxes};
 use mpcal_runtime::{Driver, MappingMacro, Node};
 use tokio::runtime::{Builder, Runtime};

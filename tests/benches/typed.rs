@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use mpcal_runtime::resource::{MailboxConfig, Mailboxes, Shared};
 use mpcal_runtime::value::{Data, Function, Value};
 use mpcal_runtime::{MappingMacro, Node, Section, StepResult};
-use stats_alloc::{Region, StatsAlloc, INSTRUMENTED_SYSTEM};
+use stats_alloc::{INSTRUMENTED_SYSTEM, Region, StatsAlloc};
 use tokio::runtime::Builder;
 
 #[global_allocator]

@@ -11,15 +11,15 @@
 use std::io;
 use std::path::Path;
 use std::process::Command;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use mpcal_runtime::MappingMacro;
 use mpcal_runtime::conformance::commit;
-use mpcal_runtime::resource::{output, Durable, DurableLog};
+use mpcal_runtime::resource::{Durable, DurableLog, output};
 use mpcal_runtime::value::{Function, Seq, Str};
 use mpcal_runtime::wal::{Storage, Wal, WalConfig};
-use mpcal_runtime::MappingMacro;
 use tokio::runtime::{Builder, Runtime};
 
 const TIME: Duration = Duration::from_millis(1500);
@@ -289,7 +289,9 @@ fn main() {
 fn functions() {
     for entries in [100, 10_000, 100_000] {
         let (rate, bytes) = runtime(1).block_on(puts(entries));
-        println!("one entry of a durable function of {entries:7}: {rate:9.0} sections/s, {bytes:9.0} bytes each");
+        println!(
+            "one entry of a durable function of {entries:7}: {rate:9.0} sections/s, {bytes:9.0} bytes each"
+        );
     }
 }
 
@@ -349,6 +351,8 @@ fn compaction() {
         } else {
             "compacted"
         };
-        println!("answers beside 100 MB of state, {what}: {longest:.1} ms at most, median {median:.1} ms");
+        println!(
+            "answers beside 100 MB of state, {what}: {longest:.1} ms at most, median {median:.1} ms"
+        );
     }
 }

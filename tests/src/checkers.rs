@@ -5,12 +5,12 @@
 use std::fs;
 use std::path::Path;
 
-use mpcal_test_support::{without_properties, CommandExt};
+use mpcal_test_support::{CommandExt, without_properties};
 use serde_json::Value;
 
 use crate::states::States;
-use crate::twice::{outcome, Verdict};
-use crate::{mpcal_build, text, Tools};
+use crate::twice::{Verdict, outcome};
+use crate::{Tools, mpcal_build, text};
 
 /// The options with which `verify` is run: one thread, two threads, and a memory limit so low that the frontier and the
 /// visited set spill to disk at once.

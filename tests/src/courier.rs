@@ -14,12 +14,12 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use mpcal_runtime::Node;
 use mpcal_runtime::resource::{
-    output, Durable, DurableLog, MailboxConfig, Mailboxes, Output, OutputReceiver,
+    Durable, DurableLog, MailboxConfig, Mailboxes, Output, OutputReceiver, output,
 };
 use mpcal_runtime::value::Seq;
 use mpcal_runtime::wal::{Wal, WalConfig};
-use mpcal_runtime::Node;
 use tokio::net::TcpListener;
 
 mod model {

@@ -31,8 +31,7 @@ const KEYS: &[ExpectationKey] = &[
         folder: "models",
         name: "rust",
         form: "ends | ends with CONDITION | may not end: REASON",
-        meaning:
-            "how a run of the generated Rust ends; CONDITION is a Rust expression over `variables`",
+        meaning: "how a run of the generated Rust ends; CONDITION is a Rust expression over `variables`",
     },
     ExpectationKey {
         folder: "models",
@@ -266,8 +265,9 @@ mod tests {
 
     #[test]
     fn expectations_are_read_before_the_module_header() {
-        let fixture =
-            read("\\* states: 7\n\\* rust: ends with x == 1\n---- MODULE m ----\n\\* long: is a comment\n====\n");
+        let fixture = read(
+            "\\* states: 7\n\\* rust: ends with x == 1\n---- MODULE m ----\n\\* long: is a comment\n====\n",
+        );
         assert_eq!((fixture.states(), fixture.expected("long")), (7, None));
         assert!(
             matches!(fixture.expected_end(), Some(ExpectedEnd::Ends(Some(condition))) if condition == "x == 1")

@@ -14,11 +14,11 @@ use std::ops::Range;
 use mpcal_test_support::RandomSource;
 
 pub use self::compiled::evaluate as evaluate_compiled;
-pub use self::judge::{expressions, interpreted, FuzzOutcome};
-use crate::expressions::{expression_of, NAMES};
+pub use self::judge::{FuzzOutcome, expressions, interpreted};
+use crate::Tools;
+use crate::expressions::{NAMES, expression_of};
 use crate::generate;
 use crate::plain::Plain;
-use crate::Tools;
 
 /// The kind of input to generate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,11 +6,11 @@
 use std::io;
 use std::sync::Arc;
 
+use mpcal_runtime::Node;
 use mpcal_runtime::resource::{
-    input, output, Durable, DurableLog, Input, InputSender, Output, OutputReceiver,
+    Durable, DurableLog, Input, InputSender, Output, OutputReceiver, input, output,
 };
 use mpcal_runtime::wal::Wal;
-use mpcal_runtime::Node;
 
 mod model {
     mpcal_macros::mpcal! { r#"

@@ -30,7 +30,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 pub use mpcal_test_support::text;
-use mpcal_test_support::{command, executable, java, CommandExt};
+use mpcal_test_support::{CommandExt, command, executable, java};
 
 use answers::TlcCacheEntry;
 use states::States;

@@ -6,13 +6,13 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use mpcal_runtime::host::Listener;
-use mpcal_runtime::resource::{output, MailboxConfig, Mailboxes, Output, OutputReceiver};
 use mpcal_runtime::Node;
+use mpcal_runtime::host::Listener;
+use mpcal_runtime::resource::{MailboxConfig, Mailboxes, Output, OutputReceiver, output};
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use lz4_flex::frame::{FrameDecoder, FrameEncoder};
 use mpcal_runtime::value::steps::{
-    self, tail, Cause, Digest, Frame, Merge, Parameter, CAUSES, DIGEST, HEAD, MERGE,
+    self, CAUSES, Cause, DIGEST, Digest, Frame, HEAD, MERGE, Merge, Parameter, tail,
 };
 use mpcal_runtime::value::{Schema, Value};
 

@@ -15,11 +15,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use mpcal_runtime::Node;
 use mpcal_runtime::resource::{
-    input, output, DurableLog, Input, InputSender, MailboxConfig, Mailboxes, Output, OutputReceiver,
+    DurableLog, Input, InputSender, MailboxConfig, Mailboxes, Output, OutputReceiver, input, output,
 };
 use mpcal_runtime::wal::{Wal, WalConfig};
-use mpcal_runtime::Node;
 use tokio::net::TcpListener;
 
 mod model {

@@ -221,9 +221,10 @@ mod tests {
         let two = States::parse(&dump(2));
         assert_eq!(one.0.len(), 2);
         assert_eq!(one.difference(&one), None);
-        assert!(one
-            .difference(&two)
-            .is_some_and(|d| d.contains("\"x\": \"1\"") && d.contains("\"x\": \"2\"")));
+        assert!(
+            one.difference(&two)
+                .is_some_and(|d| d.contains("\"x\": \"1\"") && d.contains("\"x\": \"2\""))
+        );
         let names = BTreeSet::from(["y".to_owned()]);
         assert_eq!(one.only(&names), two.only(&names));
     }

@@ -12,11 +12,7 @@ pub const fn is_nightly() -> bool {
 /// Returns `nightly` if the suite runs at full size, and `ci` otherwise.
 #[must_use]
 pub const fn scale<T: Copy>(ci: T, nightly: T) -> T {
-    if is_nightly() {
-        nightly
-    } else {
-        ci
-    }
+    if is_nightly() { nightly } else { ci }
 }
 
 /// Returns all `items` if the suite runs at full size, and otherwise `count` evenly spread items, in their order.

@@ -10,7 +10,7 @@ use std::path::Path;
 use mpcal_test_support::CommandExt;
 
 use crate::states::States;
-use crate::{mpcal_build, text, Tools};
+use crate::{Tools, mpcal_build, text};
 
 /// The result of comparing two translations, or two model checkers.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -222,7 +222,9 @@ mod tests {
     #[test]
     fn timed_out_run_is_unfinished() {
         let output = |left: u32| {
-            format!("Model checking completed. No error has been found.\n9 states generated, {left} states left on queue.\n")
+            format!(
+                "Model checking completed. No error has been found.\n9 states generated, {left} states left on queue.\n"
+            )
         };
         assert_eq!(
             [outcome(&output(0)), outcome(&output(10))],

@@ -7,7 +7,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use mpcal_runtime::value::{Eval, Value};
-use mpcal_runtime::{initial_states, Archetype, Model, Outcome, Spawn, Stepper};
+use mpcal_runtime::{Archetype, Model, Outcome, Spawn, Stepper, initial_states};
 
 use crate::tier::scale;
 

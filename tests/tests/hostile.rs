@@ -4,14 +4,14 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use fastrand::Rng;
 use hmac::{Hmac, KeyInit, Mac};
 use mpcal_runtime::resource::{MailboxConfig, Secret};
-use mpcal_tests::pair::{receiver, receiver_with, sender, Faults, FaultyProxy, LIMIT};
+use mpcal_tests::pair::{Faults, FaultyProxy, LIMIT, receiver, receiver_with, sender};
 use sha2::Sha256;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};

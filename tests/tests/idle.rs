@@ -10,8 +10,8 @@ use mpcal_runtime::resource::{
     CrdtConfig, Durable, MailboxConfig, PnCounter, Replica, Replicated, ReplicatedConfig, Shared,
 };
 use mpcal_runtime::wal::{Wal, WalConfig};
-use mpcal_runtime::{conformance, MappingMacro, Node};
-use mpcal_tests::pair::{constants, model, receiver, sender, LIMIT};
+use mpcal_runtime::{MappingMacro, Node, conformance};
+use mpcal_tests::pair::{LIMIT, constants, model, receiver, sender};
 use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use mpcal_runtime::resource::{Durable, Input, MailboxConfig, Shared};
 use mpcal_runtime::wal::{Wal, WalConfig};
-use mpcal_runtime::{conformance, Driver, MappingMacro, Progress};
-use mpcal_tests::pair::{constants, model, receiver, sender, Faults, FaultyProxy, LIMIT};
+use mpcal_runtime::{Driver, MappingMacro, Progress, conformance};
+use mpcal_tests::pair::{Faults, FaultyProxy, LIMIT, constants, model, receiver, sender};
 use mpcal_tests::tier::scale;
 use tokio::time::timeout;
 

@@ -13,8 +13,8 @@ use std::process::{Command, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use anyhow::{bail, ensure, Context, Result};
-use mpcal_test_support::{free_address, text, Cluster};
+use anyhow::{Context, Result, bail, ensure};
+use mpcal_test_support::{Cluster, free_address, text};
 use serde_json::Value;
 
 use crate::repository::{built, command, root, run, suite_cargo};
@@ -123,7 +123,9 @@ impl Site {
         let mut program = match process {
             PROMETHEUS => command(
                 tools::prometheus("prometheus")?,
-                &format!("--config.file prometheus.yml --storage.tsdb.path tsdb --web.listen-address {address}"),
+                &format!(
+                    "--config.file prometheus.yml --storage.tsdb.path tsdb --web.listen-address {address}"
+                ),
             ),
             LOCK_CLIENT => command(
                 built("locksvc".as_ref()),

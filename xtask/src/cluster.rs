@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use anyhow::{bail, ensure, Context, Result};
+use anyhow::{Context, Result, bail, ensure};
 use mpcal_test_support::free_address;
 use serde::Deserialize;
 use serde_json::Value;
@@ -139,7 +139,9 @@ impl Cluster {
             let status = server.wait_within(SHUTDOWN_TIMEOUT);
             if !status.is_some_and(|status| status.success()) {
                 let log = fs::read_to_string(self.servers.path(&format!("{number}.log")))?;
-                bail!("server {number} did not shut down cleanly within {SHUTDOWN_TIMEOUT:?}; its log is:\n{log}");
+                bail!(
+                    "server {number} did not shut down cleanly within {SHUTDOWN_TIMEOUT:?}; its log is:\n{log}"
+                );
             }
         }
         Ok(())

@@ -11,7 +11,7 @@ use std::process::Stdio;
 use std::time::{Duration, Instant};
 use std::{env, fs, thread};
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use mpcal_test_support::java;
 use serde::Deserialize;
 

@@ -9,7 +9,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
 use self::api::Scope;
@@ -23,30 +23,31 @@ const FIRST: &str = "8b4ce3d";
 
 /// Functions whose parameter became generic and still accepts every type that it accepted: the released line of the
 /// API listing, and the current line. Each needs a test that passes the released argument types.
-const GENERALIZED: [(&str, &str); 6] = [(
-    "mpcal_check::simulation::Simulation::invariants_of function(self: &mut Self, &Interpreted) -> &mut Self",
-    "mpcal_check::simulation::Simulation::invariants_of function(self: &mut Self, &impl Invariants + ?Sized) -> &mut Self",
-),
-(
-    "mpcal_raft::Replica (impl<S: StateMachine> Replica<S>)::propose function(self: &Self, S::Command) -> Result<S::Output> async",
-    "mpcal_raft::Replica (impl<S: Replicated> Replica<S>)::propose function(self: &Self, S::Command) -> Result<S::Output> async",
-),
-(
-    "mpcal_raft::Replica (impl<S: StateMachine> Replica<S>)::propose_once function(self: &Self, u128, S::Command) -> Result<S::Output> async",
-    "mpcal_raft::Replica (impl<S: Replicated> Replica<S>)::propose_once function(self: &Self, u128, S::Command) -> Result<S::Output> async",
-),
-(
-    "mpcal_raft::Replica (impl<S: StateMachine> Replica<S>)::read function<R>(self: &Self, impl FnOnce(&S) -> R) -> Result<R> async",
-    "mpcal_raft::Replica (impl<S: Replicated> Replica<S>)::read function<R>(self: &Self, impl FnOnce(&S) -> R) -> Result<R> async",
-),
-(
-    "mpcal_raft::Replica (impl<S: StateMachine> Replica<S>)::read_stale function<R>(self: &Self, impl FnOnce(&S) -> R) -> Result<R>",
-    "mpcal_raft::Replica (impl<S: Replicated> Replica<S>)::read_stale function<R>(self: &Self, impl FnOnce(&S) -> R) -> Result<R>",
-),
-(
-    "mpcal_raft::Replica (impl<S: StateMachine> Replica<S>)::wait_for function<R>(self: &Self, impl FnMut(&S) -> Option<R>) -> Result<R> async",
-    "mpcal_raft::Replica (impl<S: Replicated> Replica<S>)::wait_for function<R>(self: &Self, impl FnMut(&S) -> Option<R>) -> Result<R> async",
-),
+const GENERALIZED: [(&str, &str); 6] = [
+    (
+        "mpcal_check::simulation::Simulation::invariants_of function(self: &mut Self, &Interpreted) -> &mut Self",
+        "mpcal_check::simulation::Simulation::invariants_of function(self: &mut Self, &impl Invariants + ?Sized) -> &mut Self",
+    ),
+    (
+        "mpcal_raft::Replica (impl<S: StateMachine> Replica<S>)::propose function(self: &Self, S::Command) -> Result<S::Output> async",
+        "mpcal_raft::Replica (impl<S: Replicated> Replica<S>)::propose function(self: &Self, S::Command) -> Result<S::Output> async",
+    ),
+    (
+        "mpcal_raft::Replica (impl<S: StateMachine> Replica<S>)::propose_once function(self: &Self, u128, S::Command) -> Result<S::Output> async",
+        "mpcal_raft::Replica (impl<S: Replicated> Replica<S>)::propose_once function(self: &Self, u128, S::Command) -> Result<S::Output> async",
+    ),
+    (
+        "mpcal_raft::Replica (impl<S: StateMachine> Replica<S>)::read function<R>(self: &Self, impl FnOnce(&S) -> R) -> Result<R> async",
+        "mpcal_raft::Replica (impl<S: Replicated> Replica<S>)::read function<R>(self: &Self, impl FnOnce(&S) -> R) -> Result<R> async",
+    ),
+    (
+        "mpcal_raft::Replica (impl<S: StateMachine> Replica<S>)::read_stale function<R>(self: &Self, impl FnOnce(&S) -> R) -> Result<R>",
+        "mpcal_raft::Replica (impl<S: Replicated> Replica<S>)::read_stale function<R>(self: &Self, impl FnOnce(&S) -> R) -> Result<R>",
+    ),
+    (
+        "mpcal_raft::Replica (impl<S: StateMachine> Replica<S>)::wait_for function<R>(self: &Self, impl FnMut(&S) -> Option<R>) -> Result<R> async",
+        "mpcal_raft::Replica (impl<S: Replicated> Replica<S>)::wait_for function<R>(self: &Self, impl FnMut(&S) -> Option<R>) -> Result<R> async",
+    ),
 ];
 
 /// Compiles the frozen examples with their own manifests and tests, and runs those of the oldest release.
@@ -159,7 +160,9 @@ fn semver_against(release: &str) -> Result<()> {
         if output.status.success() {
             println!("{name}: compatible");
         } else if concerns_only_moved_modules(&report) {
-            println!("{name}: compatible, apart from re-exported modules, which only `cargo xtask api` can check");
+            println!(
+                "{name}: compatible, apart from re-exported modules, which only `cargo xtask api` can check"
+            );
         } else {
             println!(
                 "{name}:\n{report}{}",

@@ -14,7 +14,7 @@ use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
 use serde_json::Value;
 
@@ -283,8 +283,7 @@ mod tests {
 
     #[test]
     fn parses_a_corpus_test_and_its_inputs() {
-        let source =
-            "#[test]\n#[ignore = \"needs A and B: cargo xtask corpus\"]\nasync fn one() {}\n#[ignore]\nfn two() {}";
+        let source = "#[test]\n#[ignore = \"needs A and B: cargo xtask corpus\"]\nasync fn one() {}\n#[ignore]\nfn two() {}";
         assert_eq!(
             marked_in(source),
             [("one".to_owned(), vec!["A".to_owned(), "B".to_owned()])].into()

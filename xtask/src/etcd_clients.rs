@@ -7,7 +7,7 @@ use std::env;
 use std::path::{self, PathBuf};
 use std::process::Command;
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 use clap::{Args, ValueEnum};
 
 use crate::repository::{cargo, entries, run};

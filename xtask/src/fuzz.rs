@@ -6,11 +6,11 @@ mod specs;
 use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 use clap::ValueEnum;
 
 pub(crate) use self::deployments::Deployments;
-use self::specs::{Route, Specs, JAR_VARIABLE};
+use self::specs::{JAR_VARIABLE, Route, Specs};
 use crate::repository::{cargo, run};
 use crate::tools;
 

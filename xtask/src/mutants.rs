@@ -13,13 +13,13 @@ mod trial;
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::time::Instant;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 
 use self::executable::Executable;
-use self::list::{Mutant, LIST};
+use self::list::{LIST, Mutant};
 pub(crate) use self::outcome::MutantOutcome;
 use self::sources::is_switched;
-pub(crate) use self::sources::{in_copy, TARGET};
+pub(crate) use self::sources::{TARGET, in_copy};
 
 /// The arguments of `cargo xtask mutants`.
 #[derive(clap::Args)]

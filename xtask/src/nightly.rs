@@ -11,7 +11,7 @@ use std::num::NonZeroU64;
 use std::process::Command;
 use std::time::{Duration, Instant, SystemTime};
 
-use anyhow::{bail, ensure, Context, Result};
+use anyhow::{Context, Result, bail, ensure};
 use clap::ValueEnum;
 
 use self::results::{Outcome, Results};

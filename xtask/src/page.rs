@@ -6,7 +6,7 @@ use std::env;
 use std::path::{self, Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use clap::{Args, Subcommand};
 
 use crate::repository::{built, cargo, command, root, run, suite_cargo, target_directory};

@@ -6,7 +6,7 @@ use std::env;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 
 use crate::cluster::{Cluster, Placement, System};
 use crate::repository::{cargo, command, entries, root, run, target_directory};

@@ -6,7 +6,7 @@ mod throughput;
 use std::fmt::Write;
 use std::fs;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
 
 use crate::repository::{built, cargo, command, root, run};
@@ -103,8 +103,10 @@ fn terminal(lines: &[&str]) -> String {
             _ => "#c0caf5",
         };
         let y = MARGIN + n * LINE + LINE - 5;
-        let _ =
-            writeln!(text, "<text x=\"{MARGIN}\" y=\"{y}\" fill=\"{colour}\" xml:space=\"preserve\">{escaped}</text>");
+        let _ = writeln!(
+            text,
+            "<text x=\"{MARGIN}\" y=\"{y}\" fill=\"{colour}\" xml:space=\"preserve\">{escaped}</text>"
+        );
     }
     format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{width}\" height=\"{height}\" font-family=\"ui-monospace, Menlo, \

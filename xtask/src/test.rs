@@ -15,16 +15,16 @@ pub(crate) mod wrapper;
 use std::process::Command;
 use std::time::Instant;
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 
 use self::build::{Build, TestExecutable};
 use self::jobs::Job;
 pub(crate) use self::schedule::shard_of_head;
-use self::schedule::{Selection, SHARD_COUNT};
+use self::schedule::{SHARD_COUNT, Selection};
 pub(crate) use self::targets::integration_tests;
 use self::targets::{Target, Targets};
-pub(crate) use self::tools::jar;
 use self::tools::Available;
+pub(crate) use self::tools::jar;
 use self::totals::Totals;
 use crate::repository::{command, copy_environment, disable_optimization, suite_cargo};
 use crate::stand_in;

@@ -7,7 +7,7 @@ use mpcal_runtime::resource::{OutputReceiver, Signed};
 use mpcal_runtime::value::{Set, Str};
 use tokio::time::sleep;
 
-use crate::model::{self, Constants, Deployment, MemberHandle, SignedLink, ECHO, INITIAL, READY};
+use crate::model::{self, Constants, Deployment, ECHO, INITIAL, MemberHandle, READY, SignedLink};
 
 /// The number of nodes.
 pub const NODES: i64 = 4;

@@ -9,8 +9,8 @@ use std::time::Duration;
 use mpcal_check::simulation::{self, Faults};
 
 use crate::model::MemberHandle;
-use crate::node::{self, deliveries, NODES};
-use crate::workload::{check, liar, LIAR};
+use crate::node::{self, NODES, deliveries};
+use crate::workload::{LIAR, check, liar};
 
 #[test]
 fn honest_nodes_agree_under_faults() {

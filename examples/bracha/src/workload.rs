@@ -8,7 +8,7 @@ pub mod liar;
 
 use std::time::{Duration, Instant};
 
-use anyhow::{anyhow, ensure, Context, Result};
+use anyhow::{Context, Result, anyhow, ensure};
 use clap::Parser;
 use mpcal_runtime::deploy::{Cluster, Keyring};
 use mpcal_runtime::resource::OutputReceiver;
@@ -17,7 +17,7 @@ use tokio::time::timeout;
 
 use self::arguments::{Arguments, Role};
 use crate::model::Constants;
-use crate::node::{self, deliveries, deployment, submit, value, NODES};
+use crate::node::{self, NODES, deliveries, deployment, submit, value};
 
 /// The ID of the Byzantine node when all nodes run in one process.
 pub const LIAR: i64 = 4;
@@ -145,6 +145,8 @@ pub async fn check(constants: &Constants, nodes: &[Vec<OutputReceiver<Str>>]) ->
         }
         delivered += 1;
     }
-    println!("{delivered} of the liar's {count} broadcasts were delivered, with the same value on every honest node");
+    println!(
+        "{delivered} of the liar's {count} broadcasts were delivered, with the same value on every honest node"
+    );
     Ok(())
 }

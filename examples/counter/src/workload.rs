@@ -6,7 +6,7 @@
 mod measure;
 
 use anyhow::Result;
-use clap::{value_parser, Parser};
+use clap::{Parser, value_parser};
 
 use crate::console;
 use crate::server::{self, Page};

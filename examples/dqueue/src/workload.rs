@@ -7,7 +7,7 @@ mod arguments;
 
 use std::time::{Duration, Instant};
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 
 use self::arguments::{Arguments, Role};
 use crate::model::{self, Constants, ConsumerHandle};

@@ -7,7 +7,7 @@ use std::time::Duration;
 use mpcal_check::simulation::{self, Faults};
 use tokio::time::sleep;
 
-use crate::model::{self, caller, CallerHandle};
+use crate::model::{self, CallerHandle, caller};
 use crate::workload::CONSTANTS;
 
 #[test]

@@ -5,7 +5,7 @@
 use std::time::Instant;
 
 use anyhow::Result;
-use clap::{value_parser, Parser};
+use clap::{Parser, value_parser};
 
 use crate::model::{self, Constants, SERVER};
 

@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use mpcal_runtime::value::{Bytes, Function, Seq, Str};
 use mpcal_runtime::{Error, MappingMacro, Section, StepResult};
 
-use crate::model::{File, Parts, NO_VERSION};
+use crate::model::{File, NO_VERSION, Parts};
 
 /// The size in bytes of the parts into which a file is split for download.
 const PART_SIZE: usize = 16 * 1024;

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 use mpcal_runtime::deploy::Cluster;
 
-use crate::files::{join, Files};
-use crate::model::{self, ClientHandle, Constants, Deployment, Disk, ANY_VERSION, NO_VERSION};
+use crate::files::{Files, join};
+use crate::model::{self, ANY_VERSION, ClientHandle, Constants, Deployment, Disk, NO_VERSION};
 
 /// Implements the model's `Disk` mapping macro, which allows a server to have either one version of a file or no copy
 /// of it.

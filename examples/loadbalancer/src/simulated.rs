@@ -2,14 +2,14 @@
 //!
 //! A server switches to the other version of the files each time it restarts.
 
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use mpcal_check::simulation::{self, Faults};
 
-use crate::nodes::{describe, CLIENTS, SERVERS};
-use crate::workload::downloads::{files, Workload};
+use crate::nodes::{CLIENTS, SERVERS, describe};
+use crate::workload::downloads::{Workload, files};
 
 #[test]
 fn downloads_are_never_mixed_under_faults() {

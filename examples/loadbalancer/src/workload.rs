@@ -6,16 +6,16 @@
 pub mod downloads;
 
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::Result;
-use clap::{value_parser, Parser};
+use clap::{Parser, value_parser};
 
 use self::downloads::Workload;
 use crate::model::BALANCER;
-use crate::nodes::{describe, CLIENTS, SERVERS};
+use crate::nodes::{CLIENTS, SERVERS, describe};
 use crate::{console, files};
 
 /// Serve files from three load-balanced servers over TCP on loopback, and kill one server during the run

@@ -3,8 +3,8 @@
 //! The resource is bound to the model's variable `holding[client]`. Writing `TRUE` starts the work. Writing `FALSE`
 //! blocks until the work is done, and the archetype sleeps in the meantime.
 
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{Duration, Instant};
 
 use mpcal_runtime::resource::Shared;

@@ -9,9 +9,9 @@ mod report;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{ensure, Result};
-use mpcal_runtime::resource::Shared;
+use anyhow::{Result, ensure};
 use mpcal_runtime::Counters;
+use mpcal_runtime::resource::Shared;
 
 use self::arguments::{Arguments, Role};
 use self::report::Report;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use anyhow::{anyhow, Result};
+use anyhow::{Result, anyhow};
 use mpcal_runtime::deploy::{Cluster, Deployable, Deployment, RunningCluster};
 
 /// Starts all nodes of `cluster`, or only the node of `process`, which then prints its address once it is ready.
@@ -25,7 +25,7 @@ pub async fn launch<M: Deployable>(
 
     let mut nodes = match deployment.launch(&cluster, process).await {
         Err(error) if error.is_port_unavailable() => {
-            return Err(anyhow!("{error}, see --base-port"))
+            return Err(anyhow!("{error}, see --base-port"));
         }
         launched => launched?,
     };

@@ -3,7 +3,7 @@
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
-use anyhow::{anyhow, Context, Result};
+use anyhow::{Context, Result, anyhow};
 use fastrand::Rng;
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::deploy::{Cluster, Deployable, Deployment, Keyring, NodeSpec, RunningCluster};

@@ -6,7 +6,7 @@ mod launch;
 #[cfg(feature = "signatures")]
 pub mod liar;
 
-use tokio::sync::mpsc::{channel, Receiver};
+use tokio::sync::mpsc::{Receiver, channel};
 
 pub use crate::launch::launch;
 

@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use mpcal_runtime::deploy::{seam, BindContext, Cluster};
+use mpcal_runtime::deploy::{BindContext, Cluster, seam};
 use mpcal_runtime::resource::Delivery::Relaxed;
 use mpcal_runtime::resource::{Client, Each, Input, Mailboxes, Output};
 

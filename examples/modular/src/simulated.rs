@@ -1,7 +1,7 @@
 //! Deterministic simulation of the nodes under crashes, power losses and partitions, while clients put and get.
 
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use mpcal_check::simulation::{self, Faults};

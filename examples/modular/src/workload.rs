@@ -9,10 +9,10 @@ pub mod writers;
 use std::path::PathBuf;
 
 use anyhow::Result;
-use clap::{value_parser, Parser, Subcommand};
+use clap::{Parser, Subcommand, value_parser};
 
 use self::writers::Writers;
-use crate::node::{connect, describe, Clients};
+use crate::node::{Clients, connect, describe};
 
 /// Run a replicated store, built from two separately checked models, over TCP on loopback
 #[derive(Parser)]

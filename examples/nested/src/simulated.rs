@@ -8,7 +8,7 @@ use mpcal_check::kit::RefinementTest;
 use mpcal_check::simulation::{self, Faults};
 use tokio::time::sleep;
 
-use crate::desk::{describe, replicas, signatures, PERIOD};
+use crate::desk::{PERIOD, describe, replicas, signatures};
 use crate::petition::{Constants, GrowOnlySetOverSignatures, Variables};
 use crate::workload::visitors::Visitors;
 

@@ -9,12 +9,12 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use clap::{value_parser, Parser};
+use clap::{Parser, value_parser};
 use loopback::read_commands;
 use mpcal_runtime::value::Str;
 
 use self::visitors::Visitors;
-use crate::desk::{describe, sign, DESKS};
+use crate::desk::{DESKS, describe, sign};
 use crate::petition::DeskHandle;
 
 /// Run a petition that can be signed at three desks, over TCP on loopback

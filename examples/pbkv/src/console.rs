@@ -3,7 +3,7 @@
 use loopback::read_commands;
 use mpcal_runtime::deploy::BoxError;
 
-use crate::client::{starting_number, Client};
+use crate::client::{Client, starting_number};
 use crate::model::{ClientHandle, RequestKind};
 
 /// Submits the commands from standard input and prints their results.

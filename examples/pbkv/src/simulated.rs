@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use mpcal_check::simulation::{self, Faults};
 
-use crate::nodes::{describe, FIRST_CLIENT};
+use crate::nodes::{FIRST_CLIENT, describe};
 use crate::workload::work::Workload;
 
 #[test]

@@ -9,7 +9,7 @@ pub mod summary;
 
 use anyhow::Result;
 use mpcal_runtime::deploy::RunningCluster;
-use mpcal_runtime::resource::{output, OutputReceiver};
+use mpcal_runtime::resource::{OutputReceiver, output};
 
 use self::arguments::{Arguments, Role};
 use self::summary::Summary;

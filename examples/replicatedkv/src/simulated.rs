@@ -7,7 +7,7 @@ use std::time::Duration;
 use mpcal_check::simulation::{self, Faults};
 use tokio::time::sleep;
 
-use crate::replica::{deployment, Store};
+use crate::replica::{Store, deployment};
 use crate::workload::users::History;
 
 #[test]

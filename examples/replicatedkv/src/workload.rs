@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use clap::{value_parser, Parser};
+use clap::{Parser, value_parser};
 use tokio::task::JoinSet;
 
 use self::users::History;

@@ -5,11 +5,11 @@ use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Output, Stdio};
-use std::sync::mpsc::{channel, Receiver, Sender};
+use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use mpcal_test_support::{command, forward_lines, Cluster, CommandExt, OutputExt, Releases};
+use mpcal_test_support::{Cluster, CommandExt, OutputExt, Releases, command, forward_lines};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_scheduler");
 

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use anyhow::Result;
-use clap::{value_parser, Parser};
+use clap::{Parser, value_parser};
 use loopback::read_commands;
 use mpcal_runtime::deploy::BoxError;
 use tokio::task::JoinSet;

@@ -12,7 +12,7 @@ mod process;
 
 use std::path::Path;
 
-use anyhow::{bail, Result};
+use anyhow::{Result, bail};
 
 use self::arguments::{Arguments, Role};
 use crate::console;

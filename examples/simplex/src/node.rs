@@ -8,8 +8,8 @@ use mpcal_runtime::value::{Function, Set, Str};
 use mpcal_runtime::{MappingMacro, Section, StepResult};
 
 use crate::model::{
-    self, Block, Certified, Constants, Deployment, MemberHandle, Patience, SignedLink, FINAL,
-    PROPOSAL, SKIP, VOTE,
+    self, Block, Certified, Constants, Deployment, FINAL, MemberHandle, PROPOSAL, Patience, SKIP,
+    SignedLink, VOTE,
 };
 
 /// The number of nodes.

@@ -12,7 +12,7 @@ use tokio::time::sleep;
 
 use crate::node::{self, NODES};
 use crate::workload::logs::Logs;
-use crate::workload::{liar, LIAR};
+use crate::workload::{LIAR, liar};
 
 const ENTRIES: usize = 120;
 

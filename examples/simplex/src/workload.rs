@@ -9,7 +9,7 @@ pub mod logs;
 
 use std::time::{Duration, Instant};
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use clap::Parser;
 use mpcal_runtime::deploy::{Cluster, Keyring};
 use tokio::time::timeout;
@@ -17,7 +17,7 @@ use tokio::time::timeout;
 use self::arguments::{Arguments, Role};
 use self::logs::Logs;
 use crate::model::{Constants, Entry, UserHandle};
-use crate::node::{self, deployment, NODES};
+use crate::node::{self, NODES, deployment};
 
 /// The ID of the Byzantine node when all nodes run in one process.
 pub const LIAR: i64 = 4;

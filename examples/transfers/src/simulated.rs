@@ -4,18 +4,18 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 use clap::Parser;
 use mpcal_check::simulation::{self, Faults};
 use mpcal_runtime::deploy::Backup;
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
+use crate::BRANCHES;
 use crate::branch::OPENING;
 use crate::model::{Account, Deployment};
 use crate::workload::arguments::Arguments;
 use crate::workload::deployment;
-use crate::BRANCHES;
 
 /// The most recently reported state of each branch's account, by branch ID.
 type Statements = Mutex<BTreeMap<i64, Account>>;

@@ -1,7 +1,7 @@
 //! The names that `deny` accepts: the diagnostic codes, and the group `strict`.
 
 use mpcal_compiler::diagnostic::nearest;
-use mpcal_compiler::explain::{explain, EXPLANATIONS};
+use mpcal_compiler::explain::{EXPLANATIONS, explain};
 
 /// The group of the warnings that a program may not behave as its checked model does.
 pub(super) const STRICT: &str = "strict";

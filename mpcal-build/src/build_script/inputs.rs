@@ -6,7 +6,7 @@ use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-use mpcal_compiler::{Source, MAX_BYTES};
+use mpcal_compiler::{MAX_BYTES, Source};
 
 /// The paths that a compilation has tried to read.
 #[derive(Default)]

@@ -27,17 +27,17 @@ use mpcal_check::{
 };
 use mpcal_check::{Failure, Specification, SpecificationOptions, State};
 use mpcal_compiler::diagnostic::{Diagnostic, Severity};
-use mpcal_compiler::{with_stack, Sources, SpecCompilation, SpecOptions};
+use mpcal_compiler::{Sources, SpecCompilation, SpecOptions, with_stack};
 
 use self::dump::Extent;
 use self::flags::Flags;
-use self::messages::{location, now, Code, Printer, Status};
+use self::messages::{Code, Printer, Status, location, now};
 use self::snapshot::Snapshots;
 use self::verdict::{Outcome, TracePrinter};
 use self::walk_files::WalkFiles;
 use super::host::ProcessHost;
-use super::{limits, report, route, MessageFormat};
-use crate::{destinations, Config};
+use super::{MessageFormat, limits, report, route};
+use crate::{Config, destinations};
 
 /// Model-check with the flags, output and exit codes of TLC, for existing scripts and editors.
 ///
@@ -299,8 +299,9 @@ impl Run<'_> {
         let plural = if workers == 1 { "" } else { "s" };
         let cores = flags::processors();
         let pid = std::process::id();
-        let text =
-            format!("Running {mode} with seed {seed} with {workers} worker{plural} on {cores} cores [pid: {pid}].");
+        let text = format!(
+            "Running {mode} with seed {seed} with {workers} worker{plural} on {cores} cores [pid: {pid}]."
+        );
         self.out.info(code, &text);
     }
 

@@ -6,9 +6,9 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use super::origin::Origin;
-use super::report::{path_error, PathError};
 use super::MessageFormat;
+use super::origin::Origin;
+use super::report::{PathError, path_error};
 
 /// A crate that this tool generates for one model.
 ///

@@ -4,10 +4,10 @@ use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
 
-use super::{files, report, route, Exit, MessageFormat};
+use super::{Exit, MessageFormat, files, report, route};
 use crate::Config;
 use mpcal_compiler::diagnostic::Severity;
-use mpcal_compiler::{has_plain_algorithm, mentions_mpcal_block, Compilation};
+use mpcal_compiler::{Compilation, has_plain_algorithm, mentions_mpcal_block};
 
 /// Check models for errors without writing any file.
 ///

@@ -9,7 +9,7 @@ use mpcal_values::EvalError;
 
 use super::cargo::{self, GeneratedCrate};
 use super::origin::Origin;
-use super::report::{path_error, PathError};
+use super::report::{PathError, path_error};
 use super::{Exit, MessageFormat};
 
 /// The Rust code that was generated from one model and built into the running executable. `verify --compiled` runs this

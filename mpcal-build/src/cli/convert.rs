@@ -2,11 +2,11 @@
 
 use std::path::PathBuf;
 
-use mpcal_compiler::{convert, Source};
+use mpcal_compiler::{Source, convert};
 
-use super::distribute::{ask_for_algorithm, Request};
-use super::files::{for_each, rewrite_module, UpdateMode};
-use super::{report, Exit, MessageFormat};
+use super::distribute::{Request, ask_for_algorithm};
+use super::files::{UpdateMode, for_each, rewrite_module};
+use super::{Exit, MessageFormat, report};
 use crate::Config;
 
 /// Convert a PlusCal algorithm to an MPCal block, or to a model that runs on several nodes.

@@ -4,20 +4,19 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
+use mpcal_compiler::Compilation;
 use mpcal_compiler::compatibility::{
-    compare, Area, Comparison, Finding, Impact, Reassignment, Rename, Scope, Version,
+    Area, Comparison, Finding, Impact, Reassignment, Rename, Scope, Version, compare,
 };
 use mpcal_compiler::diagnostic::Severity;
-use mpcal_compiler::Compilation;
 use serde_json::json;
 
 use super::files::print;
-use super::{report, Exit, MessageFormat};
+use super::{Exit, MessageFormat, report};
 use crate::Config;
 
 /// The limit of every verdict.
-const CAVEAT: &str =
-    "Compatible types do not prove compatible behaviour: simulate the upgrade, or check a model with both versions.";
+const CAVEAT: &str = "Compatible types do not prove compatible behaviour: simulate the upgrade, or check a model with both versions.";
 
 /// Tell whether an edit of a model is safe for the wire and for stored data.
 ///

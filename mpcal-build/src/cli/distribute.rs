@@ -8,12 +8,12 @@ use std::path::{Path, PathBuf};
 use mpcal_compiler::diagnostic::{Diagnostic, Severity};
 use mpcal_compiler::eval::Survey;
 use mpcal_compiler::{
-    distribute, has_plain_algorithm, Compilation, Distribution, GeneratedModule, Original, Source,
-    Sources,
+    Compilation, Distribution, GeneratedModule, Original, Source, Sources, distribute,
+    has_plain_algorithm,
 };
 
 use super::files::{self, directory};
-use super::{report, Exit, MessageFormat};
+use super::{Exit, MessageFormat, report};
 use crate::Config;
 
 const SHARED_STATE: &str = "shared-state";
@@ -163,7 +163,9 @@ impl Request<'_> {
             return Ok(());
         }
 
-        let message = format!("with these constants, several processes use the same part of {shared}, so they stay on one node");
+        let message = format!(
+            "with these constants, several processes use the same part of {shared}, so they stay on one node"
+        );
         if self.config.deny.iter().any(|code| code == SHARED_STATE) {
             report::error(self.format, None, &message, None);
             return Err(Exit::Failure);
@@ -208,7 +210,9 @@ impl Request<'_> {
         distribution.summary.iter().for_each(|line| note(line));
 
         if let Some(GeneratedModule { name, .. }) = &distribution.original {
-            note(&format!("the check compares with the copy {name}.tla, because the original has no usable translation or is not named after its module"));
+            note(&format!(
+                "the check compares with the copy {name}.tla, because the original has no usable translation or is not named after its module"
+            ));
         }
 
         let [model_path, refinement_path] = paths.map(Path::display);
@@ -226,7 +230,9 @@ impl Request<'_> {
                 "`mpcal-build check {model_path}` has {warning_count} warning{plural}"
             ));
         }
-        note(&format!("wrote {model_path}; it is not yet known to refine the original: run `mpcal-build verify {refinement_path}`"));
+        note(&format!(
+            "wrote {model_path}; it is not yet known to refine the original: run `mpcal-build verify {refinement_path}`"
+        ));
     }
 }
 

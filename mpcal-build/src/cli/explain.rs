@@ -1,9 +1,9 @@
 //! `mpcal-build explain`: prints the long explanation of a diagnostic code, or lists all codes.
 
 use super::files::print;
-use super::{report, Exit, MessageFormat};
+use super::{Exit, MessageFormat, report};
 use mpcal_compiler::diagnostic::nearest;
-use mpcal_compiler::explain::{explain, EXPLANATIONS};
+use mpcal_compiler::explain::{EXPLANATIONS, explain};
 
 /// Explain a diagnostic code, or list all codes.
 #[derive(clap::Args)]

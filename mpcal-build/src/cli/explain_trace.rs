@@ -4,7 +4,7 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use super::files::print;
-use super::{page, report, Exit, MessageFormat};
+use super::{Exit, MessageFormat, page, report};
 use crate::Config;
 use mpcal_compiler::counterexample::{self, Verdict};
 
@@ -76,8 +76,7 @@ pub(super) fn explain(
             ))
         }
         Verdict::Foreign => {
-            let help =
-                "run `java -cp tla2tools.jar tlc2.TLC MODEL.tla > tlc.out`, then add `< tlc.out` to this command";
+            let help = "run `java -cp tla2tools.jar tlc2.TLC MODEL.tla > tlc.out`, then add `< tlc.out` to this command";
             Err(report::error(
                 format,
                 standard_input,

@@ -17,7 +17,7 @@ use self::session::Session;
 use super::files::print;
 use super::route::Presentation;
 use super::scenario::ScenarioFlags;
-use super::{report, Exit, MessageFormat};
+use super::{Exit, MessageFormat, report};
 use crate::Config;
 
 /// Step through a model in the browser.

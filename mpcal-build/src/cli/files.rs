@@ -11,8 +11,8 @@ use mpcal_compiler::diagnostic::Diagnostic;
 use mpcal_compiler::{Compilation, Source, Sources};
 use similar::TextDiff;
 
-use super::{report, watch, Exit, MessageFormat};
-use crate::{destinations, Config};
+use super::{Exit, MessageFormat, report, watch};
+use crate::{Config, destinations};
 
 /// The way in which `fmt`, `pluscal` or `tla` delivers the new contents that it has computed for a file.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::files::{rewrite_module, Rewrite};
+use super::files::{Rewrite, rewrite_module};
 use super::{Exit, MessageFormat};
 use crate::Config;
 

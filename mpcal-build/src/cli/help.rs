@@ -2,8 +2,8 @@
 //!
 //! clap has only one heading for subcommands, so each group is rendered as a command of its own.
 
-use clap::builder::StyledStr;
 use clap::Command;
+use clap::builder::StyledStr;
 
 /// Each heading, with the names of its commands.
 const GROUPS: [(&str, &[&str]); 5] = [

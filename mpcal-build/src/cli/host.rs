@@ -10,8 +10,8 @@ use mpcal_eval::Host;
 use mpcal_values::Value;
 use serde_json::json;
 
-use super::limits::SUPERVISOR;
 use super::MessageFormat;
+use super::limits::SUPERVISOR;
 use crate::destinations;
 
 /// The maximum size of a file that a specification can read (1 GiB).

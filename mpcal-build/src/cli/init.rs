@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use self::template::Template;
 use super::files::print;
 use super::origin::Origin;
-use super::report::{path_error, PathError};
+use super::report::{PathError, path_error};
 use super::{Exit, MessageFormat};
 
 /// Create a crate with an example model that is ready to check and run.
@@ -76,8 +76,9 @@ impl Init {
 }
 
 fn name_taken(directory: &Path, name: &str) -> PathError {
-    let message =
-        format!("the crate cannot be called `{name}`: cargo or one of the crate's dependencies uses that name");
+    let message = format!(
+        "the crate cannot be called `{name}`: cargo or one of the crate's dependencies uses that name"
+    );
     path_error(directory, message).with_help(format!("choose another name, such as `my-{name}`"))
 }
 

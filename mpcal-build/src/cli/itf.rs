@@ -4,7 +4,7 @@
 //! variable. Each process becomes a record of its local variables and its current label, `pc`.
 
 use mpcal_check::{ComponentValue, Report, State, Verdict};
-use serde_json::{json, Map, Value as Json};
+use serde_json::{Map, Value as Json, json};
 
 use super::{report, values};
 

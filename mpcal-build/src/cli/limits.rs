@@ -5,11 +5,11 @@ pub(super) mod memory;
 mod supervisor;
 
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::LazyLock;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use mpcal_check::{available_memory, Spill};
+use mpcal_check::{Spill, available_memory};
 
 use super::Exit;
 

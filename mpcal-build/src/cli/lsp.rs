@@ -2,7 +2,7 @@
 
 use mpcal_lsp::Settings;
 
-use super::{report, Exit, MessageFormat};
+use super::{Exit, MessageFormat, report};
 use crate::Config;
 
 /// Run the language server on standard input and output.

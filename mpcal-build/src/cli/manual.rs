@@ -7,7 +7,7 @@ use clap::CommandFactory;
 use clap_complete::Shell;
 
 use super::files::print;
-use super::{report, Cli, Exit, MessageFormat};
+use super::{Cli, Exit, MessageFormat, report};
 
 /// Print a shell completion script.
 #[derive(clap::Args)]

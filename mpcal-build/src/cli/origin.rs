@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use toml_writer::{ToTomlValue, TomlStringBuilder};
 
 use self::installation::Installation;
-use super::report::{path_error, PathError};
+use super::report::{PathError, path_error};
 
 /// The variable that replaces the detected source. The flag `--mpcal` takes precedence.
 const VARIABLE: &str = "MPCAL_SOURCE";

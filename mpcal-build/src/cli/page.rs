@@ -14,15 +14,15 @@ mod tlc_value;
 use std::path::Path;
 
 use mpcal_check::{Component, Specification, State};
-use mpcal_compiler::eval::Program;
 use mpcal_compiler::Sources;
+use mpcal_compiler::eval::Program;
 use mpcal_eval::spec::Spec;
 use mpcal_view::{Document, Fault, FaultKind, Origin, Run, Step};
 
 use self::actions::Actions;
 use self::listing::Listing;
-use self::processes::{is_disk_loss, Processes};
-use super::{report, Exit, MessageFormat};
+use self::processes::{Processes, is_disk_loss};
+use super::{Exit, MessageFormat, report};
 
 /// The model whose behaviour a page shows.
 #[derive(Clone, Copy)]

@@ -7,16 +7,16 @@ use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::Path;
 
-use mpcal_compiler::eval::Survey;
 use mpcal_compiler::Compilation;
+use mpcal_compiler::eval::Survey;
 use mpcal_runtime::deploy::ClusterOutline;
 use mpcal_runtime::resource::MailboxConfig;
 use mpcal_values::Value;
 use tempfile::NamedTempFile;
 
 use self::run_constants::Wrapper;
-use crate::cli::{report, route, Exit, MessageFormat};
 use crate::Config;
+use crate::cli::{Exit, MessageFormat, report, route};
 
 /// The check that a cluster file is applied to.
 #[derive(Clone, Copy)]

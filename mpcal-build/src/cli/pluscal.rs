@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use mpcal_compiler::Compilation;
 
 use super::crashes::CrashFlag;
-use super::files::{translate_in_place, Rewrite};
-use super::{report, Exit, MessageFormat};
+use super::files::{Rewrite, translate_in_place};
+use super::{Exit, MessageFormat, report};
 use crate::Config;
 
 /// Translate models to plain PlusCal, in place.

@@ -11,11 +11,11 @@ use std::time::{Duration, Instant};
 use bytesize::ByteSize;
 use mpcal_compiler::diagnostic::Severity;
 use mpcal_compiler::{Source, Sources, SpecCompilation};
-use mpcal_prove::{prove_module, Error, Options, Verdict};
+use mpcal_prove::{Error, Options, Verdict, prove_module};
 
 use self::deployment::Deployment;
 use super::verify::parse_duration;
-use super::{files, limits, origin, page, report, route, Exit, MessageFormat};
+use super::{Exit, MessageFormat, files, limits, origin, page, report, route};
 use crate::Config;
 
 /// Prove the invariants for all values of the constants, with z3 or cvc5.

@@ -8,10 +8,10 @@ mod setup;
 use std::path::Path;
 
 use mpcal_check::{
-    replay_model, Component, ComponentValue, Failure, Replayed, Report, State, Verdict,
+    Component, ComponentValue, Failure, Replayed, Report, State, Verdict, replay_model,
 };
-use mpcal_compiler::eval::{IdleTest, Program};
 use mpcal_compiler::Compilation;
+use mpcal_compiler::eval::{IdleTest, Program};
 
 use crate::Config;
 
@@ -34,7 +34,9 @@ pub(super) fn test(checked: &CheckedModel<'_>, report: &Report) -> Result<Option
     let (description, passing) = match &report.verdict {
         Verdict::Holds => return Ok(None),
         Verdict::Unmet(name, ..) => {
-            return Err(format!("`--test` supports only safety violations, but {name} is a liveness property; use `--itf` to save its counterexample"));
+            return Err(format!(
+                "`--test` supports only safety violations, but {name} is a liveness property; use `--itf` to save its counterexample"
+            ));
         }
         Verdict::Violated(None, _) => ("deadlock".to_owned(), "Missed(_) | Replayed::Goes"),
         Verdict::Violated(Some(Failure::Step(description)), _) => (

@@ -10,7 +10,7 @@ use serde_json::json;
 use super::{Exit, MessageFormat};
 use crate::{Config, Error};
 use mpcal_compiler::diagnostic::{Annotation, Diagnostic, Severity};
-use mpcal_compiler::{render, Compilation, Sources};
+use mpcal_compiler::{Compilation, Sources, render};
 
 /// A failure that has yet to be reported: the offending path, a message and an optional remedy.
 #[derive(Debug)]

@@ -8,10 +8,10 @@ use std::path::Path;
 use mpcal_check::{Code, Interpreted, SetupError, Specification, SpecificationOptions};
 use mpcal_compiler::diagnostic::{Diagnostic, Severity};
 use mpcal_compiler::{
-    has_plain_algorithm, mentions_mpcal_block, Compilation, Source, SpecCompilation,
+    Compilation, Source, SpecCompilation, has_plain_algorithm, mentions_mpcal_block,
 };
 
-use super::{report, Exit, MessageFormat};
+use super::{Exit, MessageFormat, report};
 use crate::Config;
 
 /// The terms in which reports describe a behaviour.
@@ -207,7 +207,9 @@ impl Route<'_> {
             .as_ref()
             .is_ok_and(|system| system.processes().is_none());
         if let (true, Presentation::Processes(flag)) = (lacks_processes, self.presentation) {
-            let message = format!("`{flag}` needs a specification with the algorithm's variables and no `POSTCONDITION`");
+            let message = format!(
+                "`{flag}` needs a specification with the algorithm's variables and no `POSTCONDITION`"
+            );
             return Err(refuse(&message, flag));
         }
 

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::files::{print, write};
-use super::{report, Exit, MessageFormat};
+use super::{Exit, MessageFormat, report};
 use crate::Config;
 
 /// Compile a model to a Rust module.

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use mpcal_compiler::{Compilation, Source};
 
 use super::crashes::CrashFlag;
-use super::files::{apply_update, translate_in_place, FileUpdate, Rewrite};
-use super::{report, Exit, MessageFormat};
-use crate::build_script::{inputs, separate_path};
+use super::files::{FileUpdate, Rewrite, apply_update, translate_in_place};
+use super::{Exit, MessageFormat, report};
 use crate::Config;
+use crate::build_script::{inputs, separate_path};
 
 /// Translate models directly to TLA+, without `pcal.trans`.
 ///

@@ -10,15 +10,15 @@ use std::process::{Command, Stdio};
 use mpcal_compiler::counterexample::starts_error;
 use mpcal_compiler::diagnostic::Severity;
 use mpcal_compiler::{
-    has_plain_algorithm, mentions_mpcal_block, without_deadlock, Compilation, Scenario, Source,
-    Sources,
+    Compilation, Scenario, Source, Sources, has_plain_algorithm, mentions_mpcal_block,
+    without_deadlock,
 };
 
 use super::crashes::CrashFlag;
-use super::files::{apply_update, directory, print, FileUpdate, UpdateMode};
-use super::{explain_trace, page, report, Exit, MessageFormat};
-use crate::build_script::inputs;
+use super::files::{FileUpdate, UpdateMode, apply_update, directory, print};
+use super::{Exit, MessageFormat, explain_trace, page, report};
 use crate::Config;
+use crate::build_script::inputs;
 
 /// Model-check with TLC, and map its counterexample back to the MPCal source.
 ///

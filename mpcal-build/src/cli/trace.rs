@@ -18,13 +18,13 @@ use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use mpcal_check::trace::{validate_run, Divergence, Recording, Step, ValidationOptions, Verdict};
 use mpcal_check::Interpreted;
+use mpcal_check::trace::{Divergence, Recording, Step, ValidationOptions, Verdict, validate_run};
 use mpcal_compiler::Compilation;
 use serde_json::json;
 
 use super::files::print;
-use super::{itf, report, route, Exit, MessageFormat};
+use super::{Exit, MessageFormat, itf, report, route};
 use crate::Config;
 
 /// Validate the recorded steps of a running system against its model.

@@ -5,11 +5,10 @@ use std::path::PathBuf;
 use mpcal_compiler::Compilation;
 
 use super::files::{for_each, print};
-use super::{report, Exit, MessageFormat};
+use super::{Exit, MessageFormat, report};
 use crate::Config;
 
-const MERGED_TYPES: &str =
-    "the uses of an operator share their types; to separate them, add the comment `\\* @specialize`";
+const MERGED_TYPES: &str = "the uses of an operator share their types; to separate them, add the comment `\\* @specialize`";
 
 /// Print the types that the compiler infers for each model, and the cost of each label.
 ///

@@ -2,7 +2,7 @@
 //! Format](https://apalache-mc.org/docs/adr/015adr-trace.html) (ITF).
 
 use mpcal_values::{Str, Value};
-use serde_json::{json, Map, Value as Json};
+use serde_json::{Map, Value as Json, json};
 
 /// Encodes a TLA+ value as ITF JSON.
 ///

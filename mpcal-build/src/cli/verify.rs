@@ -36,7 +36,7 @@ pub(super) use self::{
 use super::compiled::{self, Linked};
 use super::route::{self, Presentation};
 use super::scenario::ScenarioFlags;
-use super::{limits, page, report, Exit, MessageFormat};
+use super::{Exit, MessageFormat, limits, page, report};
 use crate::Config;
 
 // The headings under which `--help` lists the flags.
@@ -266,11 +266,10 @@ impl Verify {
         let rust = self.generate_rust(config, format)?;
         match linked {
             Some(linked) if linked.rust == rust => {
-                return self.verify(config, Some(linked), format)
+                return self.verify(config, Some(linked), format);
             }
             Some(_) => {
-                let message =
-                    "the compiled code is outdated: the model has changed while it was being compiled, or the checkout has changed since this tool was installed";
+                let message = "the compiled code is outdated: the model has changed while it was being compiled, or the checkout has changed since this tool was installed";
                 let help = "try again; after an update of the checkout, run `cargo install --path mpcal-build` there";
                 return Err(report::error(format, Some(&self.file), message, Some(help)));
             }
@@ -365,8 +364,9 @@ impl Verify {
         };
         let name = file.display();
         if !self.resume && file.exists() {
-            let message =
-                format!("the checkpoint {name} already exists: add `--resume` to continue from it, or remove it");
+            let message = format!(
+                "the checkpoint {name} already exists: add `--resume` to continue from it, or remove it"
+            );
             return Err(report::error(format, Some(&self.file), &message, None));
         }
         if (Checkpoint {
@@ -375,8 +375,9 @@ impl Verify {
         })
         .is_outdated()
         {
-            let notice =
-                format!("the checkpoint {name} is from an earlier version: searching again from the initial states");
+            let notice = format!(
+                "the checkpoint {name} is from an earlier version: searching again from the initial states"
+            );
             report::note(format, &notice);
         }
         Ok(())

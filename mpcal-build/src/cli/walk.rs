@@ -7,8 +7,8 @@ use std::sync::Arc;
 use mpcal_check::{
     End, InteractiveStepper, Specification, SpecificationOptions, State, System, Worker,
 };
-use mpcal_compiler::diagnostic::{Diagnostic, Severity};
 use mpcal_compiler::Sources;
+use mpcal_compiler::diagnostic::{Diagnostic, Severity};
 use mpcal_view::Origin;
 
 use super::files::print;
@@ -16,7 +16,7 @@ use super::host::ProcessHost;
 use super::page::{self, Model, Page};
 use super::route::{Presentation, Route};
 use super::scenario::ScenarioFlags;
-use super::{limits, report, Exit, MessageFormat};
+use super::{Exit, MessageFormat, limits, report};
 use crate::Config;
 
 /// Step through a model interactively.

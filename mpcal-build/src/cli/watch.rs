@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
 use super::files::{directory, print};
-use super::{check::Check, Exit, MessageFormat};
+use super::{Exit, MessageFormat, check::Check};
 use crate::Config;
 
 /// Run `check` again whenever a file is saved.

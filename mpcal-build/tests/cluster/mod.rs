@@ -8,7 +8,7 @@ use std::process::Stdio;
 use std::sync::mpsc::{self, Receiver};
 use std::time::Duration;
 
-use mpcal_test_support::{forward_lines, mpcal_build, wait_until, CommandExt, Process};
+use mpcal_test_support::{CommandExt, Process, forward_lines, mpcal_build, wait_until};
 
 const NODE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/node.sh");
 const MODEL: &str = include_str!("../../src/cli/init/counter.tla");

@@ -1,6 +1,6 @@
 //! The lookups of values from outside the checked range. Requests and members' ids get the same verdicts.
 
-use super::{project, OPEN};
+use super::{OPEN, project};
 
 const DEFINITIONS: &str = r#"
 CONSTANT Weights

@@ -1,6 +1,6 @@
 //! The ambiguous replies that only a search finds.
 
-use super::{assert_silent, project, CORRECT, ENGINES};
+use super::{CORRECT, ENGINES, assert_silent, project};
 
 const WARNING: &str = "warning[dropped-reply]";
 const ASSUMPTION: &str = "`server` answers each call before";

@@ -1,6 +1,6 @@
 //! The uses of unassigned variables that stop a node, although the checker continues.
 
-use super::{assert_silent, project, ENGINES};
+use super::{ENGINES, assert_silent, project};
 
 const WARNING: &str = "warning[unassigned-variable]";
 

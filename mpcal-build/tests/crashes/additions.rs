@@ -1,6 +1,6 @@
 //! Tests of the variables and branches that a translation adds to its model.
 
-use super::{project, PASSED};
+use super::{PASSED, project};
 use crate::project::Project;
 
 const MODEL: &str = r#"---- MODULE m ----

@@ -8,7 +8,7 @@ use mpcal_values::operators::value_at;
 use mpcal_values::{Data, Value};
 
 use super::pairs::PAIRS;
-use super::{compile, MEMORY, MESSAGES, RESOURCES};
+use super::{MEMORY, MESSAGES, RESOURCES, compile};
 
 /// The values of the global variables, and then the label and the archetype's variables of each process.
 type Snapshot = Vec<Value>;

@@ -1,6 +1,6 @@
 //! Tests of the messages that a reliable link repeats after a crash.
 
-use super::{broken_by, project, survives_a_crash, MESSAGES};
+use super::{MESSAGES, broken_by, project, survives_a_crash};
 
 /// Returns [`MESSAGES`] with this link, one step for each send, and the definition `Claim`.
 fn model(link: &str, claim: &str) -> String {

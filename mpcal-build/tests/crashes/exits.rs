@@ -1,6 +1,6 @@
 //! Tests of the reliable messages that a receiver's crash loses once their sender has exited.
 
-use super::{broken_by, survives_a_crash, MESSAGES};
+use super::{MESSAGES, broken_by, survives_a_crash};
 
 /// Returns [`MESSAGES`] with this link and the property `Arrives`. The sender is volatile, so it makes up for its own
 /// crash by sending again.

@@ -6,7 +6,7 @@ use mpcal_build::Config;
 use mpcal_check::{Interpreted, Report, SearchOptions};
 use mpcal_compiler::Compilation;
 
-use super::{project, MEMORY};
+use super::{MEMORY, project};
 
 fn compile(model: &str, entries: &str, config: &Config) -> Compilation {
     let project = project(model, &format!("\\* @crashes: 1;\n{entries}"));

@@ -1,6 +1,6 @@
 //! Tests of `--lost-disks`.
 
-use super::{project, MEMORY, MESSAGES, PASSED, RESOURCES, STORED};
+use super::{MEMORY, MESSAGES, PASSED, RESOURCES, STORED, project};
 use crate::project::Project;
 
 const VERIFY: &str = "verify --lost-disks 1 m.tla";
@@ -105,7 +105,9 @@ fn a_lost_disk_forgets_a_logged_call() {
 #[test]
 fn a_resource_of_the_program_is_refused_or_assumed() {
     let model = |contract: &str| {
-        let mapping = format!("--mpcal M {{\n{contract}\nmapping macro Store {{ read {{ yield $variable; }} write {{ yield $value; }} }}");
+        let mapping = format!(
+            "--mpcal M {{\n{contract}\nmapping macro Store {{ read {{ yield $variable; }} write {{ yield $value; }} }}"
+        );
         STORED
             .replace("--mpcal M {", &mapping)
             .replace("\\* @durable\n    entries", "entries")

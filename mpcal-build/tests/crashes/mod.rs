@@ -183,9 +183,11 @@ fn the_crashes_of_a_pluscal_translation_are_replaced_with_it() {
     project.expect("pluscal --check --crashes 1 m.tla", 0, "");
     project.expect("verify --as-tla m.tla", 0, PASSED);
 
-    assert!(!project
-        .expect("pluscal --stdout m.tla", 0, "")
-        .contains("NodeCrash"));
+    assert!(
+        !project
+            .expect("pluscal --stdout m.tla", 0, "")
+            .contains("NodeCrash")
+    );
 }
 
 #[test]

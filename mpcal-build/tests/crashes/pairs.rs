@@ -1,6 +1,6 @@
 //! Tests of links that are indexed by pairs, whose inboxes belong to the process that a fixed component names.
 
-use super::{project, PASSED};
+use super::{PASSED, project};
 
 /// Process 1 sends one message to each other process. The process 9 reads the inboxes of the constant `Desk`.
 pub(super) const PAIRS: &str = r"---- MODULE m ----

@@ -1,7 +1,7 @@
 //! Tests of `verify --cluster`.
 
 use super::pairs::PAIRS;
-use super::{project, MEMORY, MESSAGES, PASSED, STORED};
+use super::{MEMORY, MESSAGES, PASSED, STORED, project};
 use crate::project::Project;
 
 const VERIFY: &str = "verify --cluster cluster.toml m.tla";
@@ -182,7 +182,9 @@ fn a_full_link_blocks_or_loses() {
 fn only_a_default_capacity_is_assumed() {
     let with = |settings| deployed(exchange(EXCHANGE), &["'a'", "'b'"], settings);
     with("").expect(VERIFY, 0, "no queue");
-    assert!(!with("resources.net.capacity = 2")
-        .expect(VERIFY, 0, PASSED)
-        .contains("no queue"));
+    assert!(
+        !with("resources.net.capacity = 2")
+            .expect(VERIFY, 0, PASSED)
+            .contains("no queue")
+    );
 }

@@ -1,11 +1,11 @@
 //! Tests of trace validation with node crashes.
 
-use mpcal_check::trace::{validate_run, ProcessLog, Recording, Step, ValidationOptions, Verdict};
 use mpcal_check::Interpreted;
+use mpcal_check::trace::{ProcessLog, Recording, Step, ValidationOptions, Verdict, validate_run};
 use mpcal_values::steps::Access;
 use mpcal_values::{Seq, Value};
 
-use super::{compile, DETECTORS, MEMORY, RESOURCES};
+use super::{DETECTORS, MEMORY, RESOURCES, compile};
 
 const BANK: &str = r"---- MODULE m ----
 EXTENDS Naturals, Sequences, TLC
@@ -120,9 +120,11 @@ fn bank(link: &str, run: &str) -> Result<(usize, Vec<String>), String> {
 #[test]
 fn a_restart_resets_exactly_the_volatile_variables() {
     assert_eq!(bank("DurableLink", "1 2 1>11 !2>31"), Ok((0, Vec::new())));
-    assert!(bank("DurableLink", "1 2 1>11 !2>32")
-        .unwrap_err()
-        .contains("replies = 31"));
+    assert!(
+        bank("DurableLink", "1 2 1>11 !2>32")
+            .unwrap_err()
+            .contains("replies = 31")
+    );
 }
 
 #[test]
@@ -237,11 +239,13 @@ fn the_processes_of_a_node_restart_together() {
         validate(MEMORY, &format!("{count} {watch} !{count} !{watch}")),
         Ok((0, Vec::new()))
     );
-    assert!(validate(
-        MEMORY,
-        &format!("{count} !Counter 1 count entries.1=1 entries.1:=2;")
-    )
-    .is_err());
+    assert!(
+        validate(
+            MEMORY,
+            &format!("{count} !Counter 1 count entries.1=1 entries.1:=2;")
+        )
+        .is_err()
+    );
 }
 
 #[test]
@@ -255,9 +259,11 @@ fn calls_leases_and_detectors_need_no_budget_for_a_crash() {
 
     assert_eq!(validate(&model, run), Ok((0, Vec::new())));
     assert!(validate(&model, &run.replace('!', "")).is_err());
-    assert!(validate(&model, &run.replace("failed", "timeout"))
-        .unwrap_err()
-        .contains("pending call"));
+    assert!(
+        validate(&model, &run.replace("failed", "timeout"))
+            .unwrap_err()
+            .contains("pending call")
+    );
 }
 
 #[test]
@@ -267,9 +273,11 @@ fn only_a_restarted_detector_may_suspect_an_exited_node() {
 
     assert_eq!(validate(DETECTORS, run), Ok((0, Vec::new())));
     assert!(validate(DETECTORS, &run.replace('!', "")).is_err());
-    assert!(validate(
-        DETECTORS,
-        &format!("{run} Watcher 3 watch suspected.1=true;")
-    )
-    .is_err());
+    assert!(
+        validate(
+            DETECTORS,
+            &format!("{run} Watcher 3 watch suspected.1=true;")
+        )
+        .is_err()
+    );
 }

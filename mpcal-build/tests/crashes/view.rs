@@ -3,9 +3,9 @@
 use std::fs;
 
 use mpcal_build::Config;
-use mpcal_check::{replay_model, Replayed};
+use mpcal_check::{Replayed, replay_model};
 
-use super::{project, MEMORY, PASSED};
+use super::{MEMORY, PASSED, project};
 use crate::project::Project;
 
 /// A server that counts its requests. `GUARD` decides whether it takes another.

@@ -28,17 +28,21 @@ fn warnings(annotation: &str, body: &str) -> Vec<String> {
 
 #[test]
 fn complete_branches_are_accepted() {
-    assert!(warnings(
-        "",
-        "a: while (TRUE) { either { n := 1; x[self] := x[self] + 1; } CRASH }"
-    )
-    .is_empty());
+    assert!(
+        warnings(
+            "",
+            "a: while (TRUE) { either { n := 1; x[self] := x[self] + 1; } CRASH }"
+        )
+        .is_empty()
+    );
     assert!(warnings("", "a: while (TRUE) { print x[self]; }").is_empty());
-    assert!(warnings(
-        "",
-        "a: n := 1; b: while (TRUE) { either { x[self] := x[self] + n; } CRASH }"
-    )
-    .is_empty());
+    assert!(
+        warnings(
+            "",
+            "a: n := 1; b: while (TRUE) { either { x[self] := x[self] + n; } CRASH }"
+        )
+        .is_empty()
+    );
     assert!(warnings("@durable", "a: n := 1; b: n := 2;").is_empty());
 }
 

@@ -6,7 +6,7 @@ mod outputs;
 
 use std::fs;
 
-use mpcal_test_support::{java, mpcal_build, CommandExt};
+use mpcal_test_support::{CommandExt, java, mpcal_build};
 
 use crate::project::Project;
 

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use mpcal_test_support::{mpcal_build, CommandExt};
+use mpcal_test_support::{CommandExt, mpcal_build};
 
 use crate::project::Project;
 

@@ -187,17 +187,52 @@ fn any_other_use_is_an_error_at_its_place() {
     let receiver = "instance Receiver(ref net[_], ref sent, ref seen)";
     for (old, new, message, place) in [
         (assign, "await log # <<>>;", "`log` is read here", "log"),
-        (assign, "await IsLogged(1);", "`log` is read here", "IsLogged(1)"),
+        (
+            assign,
+            "await IsLogged(1);",
+            "`log` is read here",
+            "IsLogged(1)",
+        ),
         (assign, "print log;", "`log` is read here", "log"),
-        (assign, "if (log = <<>>) { goto send; };", "`log` is read here", "log"),
-        (assign, "with (n = Len(log)) { assert n > 0; sent[self] := n; };", "`log` is read here", "log"),
-        ("log := Append(log, Entry(self));", "await log = <<>>;", "`log` is read here", "log"),
-        ("count = 0;", "count = Len(seen);", "`seen` is read here", "seen"),
+        (
+            assign,
+            "if (log = <<>>) { goto send; };",
+            "`log` is read here",
+            "log",
+        ),
+        (
+            assign,
+            "with (n = Len(log)) { assert n > 0; sent[self] := n; };",
+            "`log` is read here",
+            "log",
+        ),
+        (
+            "log := Append(log, Entry(self));",
+            "await log = <<>>;",
+            "`log` is read here",
+            "log",
+        ),
+        (
+            "count = 0;",
+            "count = Len(seen);",
+            "`seen` is read here",
+            "seen",
+        ),
         ("|-> 0];", "|-> Len(log)];", "`log` is read here", "log"),
         ("Entry(self))", "net[self])", "reads `net`", "net[self]"),
         ("sent[from]>>", "net[self]>>", "reads `net`", "net[self]"),
-        (receiver, &format!("{receiver} mapping seen via Replies"), "is used by a mapping macro", "ref seen"),
-        ("    seen = {},", "\\* @durable\nseen = {},", "is `@durable`", "seen"),
+        (
+            receiver,
+            &format!("{receiver} mapping seen via Replies"),
+            "is used by a mapping macro",
+            "ref seen",
+        ),
+        (
+            "    seen = {},",
+            "\\* @durable\nseen = {},",
+            "is `@durable`",
+            "seen",
+        ),
         (
             "  process (receiver",
             "process (other = 4) == instance Receiver(ref net[_], ref sent, {}) mapping net[_] via ReliableLink;\nprocess (receiver",
@@ -212,7 +247,9 @@ fn any_other_use_is_an_error_at_its_place() {
         let errors = compilation.diagnostics();
         let is_found = errors.iter().any(|error| {
             let text = compilation.sources().slice(error.primary.span);
-            error.code == "history-variable" && error.message.contains(message) && place.ends_with(text)
+            error.code == "history-variable"
+                && error.message.contains(message)
+                && place.ends_with(text)
         });
         assert!(is_found, "{new}: {}", compilation.report(false));
     }

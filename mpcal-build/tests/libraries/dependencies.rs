@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use crate::{model, module, scratch, stderr, Crate};
+use crate::{Crate, model, module, scratch, stderr};
 
 /// Writes the crate `the-lib`, whose macro `Set` assigns `value`.
 fn write_library(directory: &Path, value: u32) {

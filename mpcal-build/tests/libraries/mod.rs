@@ -5,7 +5,9 @@ use crate::project::Project;
 const COPY: &str = "archetype A(ref x) { a: x := N; }";
 
 fn module(name: &str, head: &str, block: &str) -> String {
-    format!("---- MODULE {name} ----\nEXTENDS Naturals\n{head}\n(* --mpcal {name} {{\n{block}\n}}\n*)\n\\* BEGIN TRANSLATION\n\\* END TRANSLATION\n====\n")
+    format!(
+        "---- MODULE {name} ----\nEXTENDS Naturals\n{head}\n(* --mpcal {name} {{\n{block}\n}}\n*)\n\\* BEGIN TRANSLATION\n\\* END TRANSLATION\n====\n"
+    )
 }
 
 /// Creates the library `L` and the model `M`, which runs `A`. Each is given as the text above its block and inside it.
@@ -122,7 +124,11 @@ fn mistakes_in_a_library_are_reported_in_its_file() {
         ),
         ("archetype A(ref x) { x := 1; }", 1, "label-required"),
         ("import A from M;", 1, "module-cycle"),
-("\\* @resource: Queue;\nmapping macro A { read { yield 1; } write { skip; } } archetype A(ref x) { a: skip; }", 1, "malformed Rust type"),
+        (
+            "\\* @resource: Queue;\nmapping macro A { read { yield 1; } write { skip; } } archetype A(ref x) { a: skip; }",
+            1,
+            "malformed Rust type",
+        ),
         (
             "(* @typeAlias: id = Str; *) archetype A(ref x) { a: x := 1; }",
             1,
@@ -217,7 +223,9 @@ fn two_imports_share_a_definition_unless_their_arguments_differ() {
         "archetype A(ref x) { a: x := Double ++ 1; }",
     ];
     for (second, code, message) in [(1, 0, ""), (2, 1, "`L_Double2` for the second")] {
-        let block = format!("import A from L with N <- 1; import A as B from L with N <- {second}; define {{ D == Double }}");
+        let block = format!(
+            "import A from L with N <- 1; import A as B from L with N <- {second}; define {{ D == Double }}"
+        );
         project(library, ["", &block]).expect("check M.tla", code, message);
     }
 }

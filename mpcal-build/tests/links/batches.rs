@@ -1,10 +1,10 @@
 //! Tests of `Batch` and `LossyBatch` in searches and in trace validation.
 
-use mpcal_check::trace::{validate_run, ProcessLog, Recording, Step, ValidationOptions, Verdict};
 use mpcal_check::Interpreted;
+use mpcal_check::trace::{ProcessLog, Recording, Step, ValidationOptions, Verdict, validate_run};
 use mpcal_compiler::{Compilation, Options, Source};
-use mpcal_values::steps::Access;
 use mpcal_values::Value;
+use mpcal_values::steps::Access;
 
 use super::{PASSED, ROUTES};
 use crate::project::Project;

@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use mpcal_test_support::{mpcal_build, CommandExt, OutputExt};
+use mpcal_test_support::{CommandExt, OutputExt, mpcal_build};
 
 use super::module;
 use crate::project::Project;

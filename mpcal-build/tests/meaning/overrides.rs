@@ -16,8 +16,14 @@ const MODULES: [(&str, &str); 7] = [
     ("Prices", "CONSTANT Base  Fee == 1001  Price == Fee"),
     ("Hidden", "LOCAL Limit == 1001  Batch == Limit"),
     ("Private", "LOCAL INSTANCE Sizes  Copy == Size"),
-    ("Lengths", "LOCAL INSTANCE Sequences  Apply(F(_)) == F(<<1001>>)\nFirst == Head(<<1001>>)  Passed == Apply(Head)"),
-    ("Lifted", "Twice(F(_)) == F(F(0))\nCapped == LET Limit == 1001  G(n) == Limit IN Twice(LAMBDA m : G(m))"),
+    (
+        "Lengths",
+        "LOCAL INSTANCE Sequences  Apply(F(_)) == F(<<1001>>)\nFirst == Head(<<1001>>)  Passed == Apply(Head)",
+    ),
+    (
+        "Lifted",
+        "Twice(F(_)) == F(F(0))\nCapped == LET Limit == 1001  G(n) == Limit IN Twice(LAMBDA m : G(m))",
+    ),
 ];
 
 /// The start of a module, an expression, an entry, and the value for TLC, where the code of edition 1 has the other.

@@ -1,7 +1,7 @@
 //! Tests of trace validation with sets of messages, whose logged reads hold only the new messages.
 
-use mpcal_check::trace::{validate_run, ProcessLog, Recording, Step, ValidationOptions, Verdict};
 use mpcal_check::Interpreted;
+use mpcal_check::trace::{ProcessLog, Recording, Step, ValidationOptions, Verdict, validate_run};
 use mpcal_compiler::{Compilation, Options, Source};
 use mpcal_values::steps::Access;
 use mpcal_values::{Seq, Value};

@@ -9,7 +9,7 @@ mod steps;
 use std::path::Path;
 use std::{env, fs};
 
-use mpcal_test_support::{env_number, java, Campaign, CommandExt, OutputExt};
+use mpcal_test_support::{Campaign, CommandExt, OutputExt, env_number, java};
 
 use self::models::{Declarations, Model};
 use crate::project::Project;

@@ -118,9 +118,11 @@ fn an_unknown_invariant_fails_check_but_not_a_build() {
     misspelt.expect("check m.tla", 1, "did you mean `Safe`?");
     misspelt.expect("rust m.tla", 0, "warning[unknown-property]");
     misspelt.expect("rust --deny strict m.tla", 1, "error[unknown-property]");
-    assert!(!misspelt
-        .expect("verify m.tla", 1, "error[configuration]")
-        .contains("unknown-property"));
+    assert!(
+        !misspelt
+            .expect("verify m.tla", 1, "error[configuration]")
+            .contains("unknown-property")
+    );
 
     project("Above").expect("check m.tla", 1, "error[unknown-property]");
     assert_eq!(project("Safe Moves").expect("check m.tla", 0, ""), "");
@@ -269,9 +271,11 @@ fn an_attribute_for_a_missing_type_fails_the_build() {
         .type_attribute("Pears", "#[derive(Default)]")
         .compile_text("m.tla", &model_with("apples"), None)
         .unwrap_err();
-    assert!(error
-        .to_string()
-        .contains("no generated type has this path"));
+    assert!(
+        error
+            .to_string()
+            .contains("no generated type has this path")
+    );
 }
 
 #[test]

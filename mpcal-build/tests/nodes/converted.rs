@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{env, fs, thread};
 
-use mpcal_test_support::{mpcal_build, CommandExt, OutputExt};
+use mpcal_test_support::{CommandExt, OutputExt, mpcal_build};
 
 use crate::run::Run;
 

@@ -8,7 +8,7 @@ use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
 use std::{env, thread};
 
-use mpcal_test_support::{free_port, mpcal_build, CommandExt, OutputExt, Process};
+use mpcal_test_support::{CommandExt, OutputExt, Process, free_port, mpcal_build};
 use tempfile::TempDir;
 
 /// The time within which a node must print what a test waits for.

@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::path::PathBuf;
 use std::process::Stdio;
 
-use mpcal_test_support::{mpcal_build, CommandExt, OutputExt};
+use mpcal_test_support::{CommandExt, OutputExt, mpcal_build};
 
 pub(crate) struct Project(tempfile::TempDir);
 

@@ -1,7 +1,7 @@
 //! Twins for each analysis: a model that is reduced, and similar ones whose violation the same reduction would hide.
 
 use super::project;
-use super::report::{compare, Report};
+use super::report::{Report, compare};
 use crate::project::Project;
 
 /// Asserts that the model passes, and that a reduction of this `kind` saves states.

@@ -1,7 +1,7 @@
 //! Exact state counts. One state too few is a wrong merge, and one too many is a form that is not canonical.
 
 use super::project;
-use super::report::{compare, Report};
+use super::report::{Report, compare};
 
 /// Returns the number of reduced states of a variable `x` over `size` points, whose steps choose two points.
 fn count(size: usize, initial: &str, step: &str) -> u64 {

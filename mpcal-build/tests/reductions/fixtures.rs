@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 use mpcal_test_support::{
-    env_number, mpcal_build, without_properties, Campaign, CommandExt, OutputExt,
+    Campaign, CommandExt, OutputExt, env_number, mpcal_build, without_properties,
 };
 use serde_json::Value;
 

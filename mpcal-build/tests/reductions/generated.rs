@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fs;
 
-use mpcal_test_support::{env_number, Campaign};
+use mpcal_test_support::{Campaign, env_number};
 
 use super::models::{Form, Model};
 use super::report::{Checked, Report};

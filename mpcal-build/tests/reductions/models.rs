@@ -143,7 +143,9 @@ impl Step {
             assignments += &format!("  {name} := {value};\n");
         }
 
-        format!("l{index}: await trail < Limit; with (peer \\in {peers}) {{\n  await {guard};\n{assignments}}}; goto l{target};\n")
+        format!(
+            "l{index}: await trail < Limit; with (peer \\in {peers}) {{\n  await {guard};\n{assignments}}}; goto l{target};\n"
+        )
     }
 }
 

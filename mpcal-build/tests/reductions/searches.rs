@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 
 use super::project;
-use super::report::{compare, Report};
+use super::report::{Report, compare};
 use crate::project::Project;
 
 const HOLDS: &str = "total <= 4";

@@ -25,8 +25,9 @@ fn specification(body: &str, entries: &str) -> Project {
 
 /// Creates a project that counts to 20, and has the invariant `x # forbidden`.
 fn counter(definitions: &str, forbidden: &str) -> Project {
-    let body =
-        format!("{definitions}\nVARIABLE x\nInit == x = 0\nNext == x < 20 /\\ x' = x + 1\nInv == x # {forbidden}");
+    let body = format!(
+        "{definitions}\nVARIABLE x\nInit == x = 0\nNext == x < 20 /\\ x' = x + 1\nInv == x # {forbidden}"
+    );
     specification(&body, "INVARIANT Inv")
 }
 

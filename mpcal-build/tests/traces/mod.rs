@@ -5,8 +5,8 @@ mod cluster_constants;
 mod cost;
 mod messages;
 
-use mpcal_check::trace::{validate_run, Recording, ValidationOptions};
 use mpcal_check::Interpreted;
+use mpcal_check::trace::{Recording, ValidationOptions, validate_run};
 use mpcal_compiler::{Compilation, Options, Source};
 
 use crate::project::Project;

@@ -1,7 +1,7 @@
 //! Tests that a counterexample names the departure of a member, in which no label's code runs.
 
 use mpcal_build::Config;
-use mpcal_check::{replay_model, Replayed};
+use mpcal_check::{Replayed, replay_model};
 
 use crate::project::Project;
 

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::{length, module, verify, PLAIN};
+use super::{PLAIN, length, module, verify};
 use crate::project::Project;
 
 /// Each set, with one of its boundary values.

@@ -1,6 +1,6 @@
 //! Models whose verdicts are wrong if a hash function has a simple algebraic structure.
 
-use super::{module, verify, PLAIN};
+use super::{PLAIN, module, verify};
 
 /// The two steps have the same key if the tenth variable's multiplier is twice the fifth's. TLC reports the violation.
 #[test]

@@ -1,6 +1,6 @@
 //! The uses of `TLCGet` and `TLCSet` that leave walks guided, and those that do not.
 
-use super::{length, module, verify, PLAIN};
+use super::{PLAIN, length, module, verify};
 
 /// A lock that one unguided walk in a million opens.
 const LOCK: &str = r#"VARIABLE x

@@ -164,7 +164,9 @@ fn every_kind_of_fault_has_the_verdict_of_an_exhaustive_search() {
             "CONSTRAINT Small INVARIANT Inv",
         ),
     ] {
-        let body = format!("VARIABLE n Init == n = 0 Next == {next}\nSteps == [][n' # 4]_n Small == n < 99 Inv == n # 7");
+        let body = format!(
+            "VARIABLE n Init == n = 0 Next == {next}\nSteps == [][n' # 4]_n Small == n < 99 Inv == n # 7"
+        );
         let project = module(&body, &format!("INIT Init NEXT Next {checks}"));
         let [exhaustive, sampled] =
             ["--threads 1", "--simulate --threads 1"].map(|flags| verify(&project, flags));
@@ -240,8 +242,10 @@ fn check_distribution(run: impl Fn(&Project, &str)) {
 
         let walks = ["w_0_0", "w_0_1", "w_1_0", "w_1_1"]
             .map(|name| fs::read_to_string(project.path(name)).unwrap());
-        assert!(walks[3]
-            .starts_with("---------------- MODULE w_1_1 -----------------\n\\* <Init line 3"));
+        assert!(
+            walks[3]
+                .starts_with("---------------- MODULE w_1_1 -----------------\n\\* <Init line 3")
+        );
         for (action, expected) in [("A", 1800), ("B", 600), ("C", 300), ("D", 300), ("E", 600)] {
             let count = walks
                 .concat()

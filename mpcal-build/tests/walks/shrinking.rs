@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use super::{length, module, verify, PLAIN};
+use super::{PLAIN, length, module, verify};
 use crate::project::Project;
 
 /// Nearly every walk takes the long way. Edits of that do not open the lock, and `noise` rules out breadth-first search.

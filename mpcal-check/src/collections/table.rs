@@ -241,7 +241,7 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
                 Some(entry)
                     if ((entry ^ key) as u64 >> PAYLOAD_BITS) * (entry & OCCUPIED) as u64 == 0 =>
                 {
-                    return (at, slot)
+                    return (at, slot);
                 }
                 Some(_) => skipped |= 1 << slot,
             }
@@ -268,11 +268,7 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
 
     #[inline(always)]
     fn after(&self, at: usize) -> usize {
-        if at + 1 == self.buckets {
-            0
-        } else {
-            at + 1
-        }
+        if at + 1 == self.buckets { 0 } else { at + 1 }
     }
 }
 

@@ -27,7 +27,7 @@ use crate::model::deltas::ComponentChanges;
 use crate::model::system::Worker;
 use crate::search;
 use crate::store::checkpoint::{
-    corrupt, require_deadlock_setting, with_suffix, write, BlockReader, DISTRIBUTED_MAGIC,
+    BlockReader, DISTRIBUTED_MAGIC, corrupt, require_deadlock_setting, with_suffix, write,
 };
 use crate::store::visited::VisitedEntry;
 

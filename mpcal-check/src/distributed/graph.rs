@@ -16,7 +16,7 @@ use super::system::{Distributable, ValueCodec};
 use super::wire::{self, Dictionary, Kind, Outbox, SentValues};
 use crate::model::expansion::Expansion;
 use crate::model::fingerprint::Fingerprint;
-use crate::model::system::{each_difference, StateStatus, StateVector, Worker};
+use crate::model::system::{StateStatus, StateVector, Worker, each_difference};
 use crate::search::liveness::recorder::Recorder;
 use crate::store::frontier::{read_varint, write_varint};
 

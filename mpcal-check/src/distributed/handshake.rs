@@ -121,7 +121,9 @@ impl Hello {
         } else if peer.process_count != self.process_count {
             let theirs = peer.process_count;
             let ours = self.process_count;
-            format!("it expects {theirs} processes, and this one expects {ours}: use the same list of hosts everywhere")
+            format!(
+                "it expects {theirs} processes, and this one expects {ours}: use the same list of hosts everywhere"
+            )
         } else if peer.model != self.model {
             "it has another model, configuration or seed: use the same files and flags everywhere"
                 .to_owned()
@@ -319,7 +321,7 @@ impl Handshake<'_> {
                     return Err(format!(
                         "process {} was started twice, or with another list of hosts",
                         hello.process
-                    ))
+                    ));
                 }
             }
         }

@@ -13,7 +13,7 @@ use crate::collections::table::prefetch_index;
 use crate::model::deltas::{ComponentChanges, DeltaTable};
 use crate::model::expansion::{CompactTransition, Expansion, ExpansionView};
 use crate::model::fingerprint::Fingerprint;
-use crate::model::system::{select, StateStatus, StateVector, Worker};
+use crate::model::system::{StateStatus, StateVector, Worker, select};
 use crate::search::limits::{Deadline, Pace};
 use crate::store::frontier::Frontier;
 use crate::store::visited::{InsertScratch, VisitedEntry, VisitedSet};

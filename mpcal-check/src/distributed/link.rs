@@ -211,7 +211,7 @@ impl Link {
                     });
                 }
                 len if len as usize > MAX_FRAME_BYTES => {
-                    return Err(format!("lost {peer}: it sent an invalid frame"))
+                    return Err(format!("lost {peer}: it sent an invalid frame"));
                 }
                 len => self.left = len as usize,
             }

@@ -18,13 +18,13 @@ use super::wire::{Dictionary, Kind, SentValues};
 use super::{Error, Usage};
 use crate::model::deltas::ComponentChanges;
 use crate::model::system::{System, Worker};
-use crate::search::breadth_first::{merge_coverage, SearchResult};
-use crate::search::limits::{Deadline, Pace, Phase, Progress, PROGRESS_INTERVAL};
+use crate::search::breadth_first::{SearchResult, merge_coverage};
+use crate::search::limits::{Deadline, PROGRESS_INTERVAL, Pace, Phase, Progress};
 use crate::search::liveness::monitor::LivenessMonitor;
 use crate::search::liveness::recorder::Recorder;
 use crate::search::pool::WorkerPool;
 use crate::search::{self, SearchOptions};
-use crate::store::frontier::{Frontier, MemoryBudget, BLOCK};
+use crate::store::frontier::{BLOCK, Frontier, MemoryBudget};
 use crate::store::visited::VisitedSet;
 
 /// The time for which a process expands states before it ends a round. A longer round hides more of the network's

@@ -6,10 +6,10 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
+use super::Error;
 use super::node::Node;
 use super::status::Violation;
 use super::system::Distributable;
-use super::Error;
 use crate::model::fingerprint::Fingerprint;
 use crate::model::system::{Action, Failure, Worker};
 use crate::search;

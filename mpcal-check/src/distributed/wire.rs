@@ -15,7 +15,7 @@ use foldhash::{HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
 use super::system::{Distributable, ValueCodec};
-use crate::model::system::{each_difference, StateVector};
+use crate::model::system::{StateVector, each_difference};
 use crate::store::frontier::{read_varint, write_varint};
 use crate::store::visited::VisitedEntry;
 

@@ -12,7 +12,7 @@ use crate::model::report::Report;
 use crate::search::limits::Progress;
 use crate::search::liveness::{Formula, Property};
 use crate::search::walks::Walks;
-use crate::search::{check, Error, SearchOptions, Spill, Strategy};
+use crate::search::{Error, SearchOptions, Spill, Strategy, check};
 
 /// Creates a [`Checker`] for the model `M` with the given constants. `M` is the generated `Variables` type.
 ///

@@ -12,13 +12,13 @@ mod erased;
 use std::sync::Arc;
 
 use mpcal_runtime::value::EvalError;
-use mpcal_runtime::{self as model, initial_states, Model, Outcome};
+use mpcal_runtime::{self as model, Model, Outcome, initial_states};
 
 use self::component::{ComponentInterners, Components, Omissions};
 use crate::engine::memo::{MemoClient, MemoTable, Outcomes, SectionRunner, StateDelta};
 use crate::model::expansion::{Expansion, ExpansionView};
 use crate::model::system::{
-    fairness_of, Action, Component, Failure, Fairness, StateStatus, StateVector, System, Worker,
+    Action, Component, Failure, Fairness, StateStatus, StateVector, System, Worker, fairness_of,
 };
 
 /// A named predicate on a snapshot of the model's variables.
@@ -78,8 +78,7 @@ impl<M: Model> Compiled<M> {
                      check them with `Interpreted` or `mpcal-build verify`\n";
         }
         if self.omissions.environment_steps && checks_progress {
-            text +=
-                "warning: `checker` leaves out the environment's steps, so it can miss a hang; \
+            text += "warning: `checker` leaves out the environment's steps, so it can miss a hang; \
                      check deadlock and liveness with `Interpreted` or `mpcal-build verify`\n";
         }
 
@@ -314,8 +313,8 @@ mod tests {
     use mpcal_runtime::value::{EvalError, Value};
     use mpcal_runtime::{Model, Spawn, VisitVariables};
 
-    use crate::checker;
     use crate::Verdict;
+    use crate::checker;
 
     /// A test model without processes, so it has terminated in its initial state. Its only constant is a flag that
     /// makes termination count as a deadlock.

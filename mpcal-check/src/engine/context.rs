@@ -14,7 +14,7 @@ use mpcal_values::EvalError;
 
 use self::idleness::Idleness;
 use crate::model::report::is_shortened;
-use crate::model::system::{fairness_of, Component, ComponentValue, Failure, Fairness};
+use crate::model::system::{Component, ComponentValue, Failure, Fairness, fairness_of};
 
 /// A model with its source text, as searches, simulations and trace validation share it.
 pub(crate) struct ModelContext {

@@ -6,7 +6,7 @@ use mpcal_compiler::Sources;
 use mpcal_eval::{Operand, Reason, ReasonKind};
 use mpcal_values::Value;
 
-use super::excerpt::{shortened, Excerpt};
+use super::excerpt::{Excerpt, shortened};
 use crate::model::changes::part_name;
 
 /// The number of characters after which the value of a bound name, or of an operand of a condition, is cut short in the text.

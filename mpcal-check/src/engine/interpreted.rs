@@ -20,14 +20,14 @@ mod warnings;
 
 use std::sync::Arc;
 
+use mpcal_compiler::Compilation;
 use mpcal_compiler::diagnostic::Diagnostic;
 use mpcal_compiler::eval::Program;
-use mpcal_compiler::Compilation;
 
 #[cfg(feature = "distributed")]
 use crate::distributed::{self, Cluster, Usage};
 use crate::engine::code::Code;
-use crate::engine::context::{describe_fault, view, ModelContext};
+use crate::engine::context::{ModelContext, describe_fault, view};
 use crate::engine::specification::fast_path::FastPath;
 use crate::engine::specification::{SetupError, Specification};
 use crate::model::report::Report;
@@ -186,7 +186,9 @@ impl Interpreted {
         else {
             return Ok(());
         };
-        Err(format!("error: only the interpreter can check this configuration: it refers to the state of the procedure {name}, which {why}"))
+        Err(format!(
+            "error: only the interpreter can check this configuration: it refers to the state of the procedure {name}, which {why}"
+        ))
     }
 
     /// Sets whether counterexamples print the value of the TLC configuration's `ALIAS` expression in place of each

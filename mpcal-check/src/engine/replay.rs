@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 #[cfg(feature = "interpret")]
-use mpcal_compiler::{with_stack, Compilation};
+use mpcal_compiler::{Compilation, with_stack};
 #[cfg(feature = "runtime")]
 use mpcal_runtime::Model;
 

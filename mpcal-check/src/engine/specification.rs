@@ -60,7 +60,7 @@ use crate::model::violation::ViolationQueue;
 use crate::search::breadth_first::Continuation;
 use crate::search::limits::{Limits, Progress};
 use crate::search::liveness::Property;
-use crate::search::{check_continuing, Details, Error, SearchOptions, Strategy};
+use crate::search::{Details, Error, SearchOptions, Strategy, check_continuing};
 
 /// The options of a [`Specification`].
 #[derive(Clone, Default)]

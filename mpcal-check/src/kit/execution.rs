@@ -2,11 +2,11 @@
 //! the processes observe.
 
 use std::fmt::Display;
-use std::future::{pending, Future};
+use std::future::{Future, pending};
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpcal_runtime::resource::{output, Output};
+use mpcal_runtime::resource::{Output, output};
 use mpcal_runtime::value::{Data, Seq, Value};
 use mpcal_runtime::{
     Abort, Access, AccessRecorder, Archetype, MappingMacro, Node, Section, StepResult,
@@ -14,8 +14,8 @@ use mpcal_runtime::{
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
-use super::case::{Case, PlannedSection};
 use super::AuxiliaryNode;
+use super::case::{Case, PlannedSection};
 use crate::engine::compiled::environment::{EventOutcome, History, ResourceEvent};
 use mpcal_sim::simulation::{Fault, Faults, Run, Simulation};
 

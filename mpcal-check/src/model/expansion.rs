@@ -6,7 +6,7 @@
 
 use crate::model::deltas::DeltaTable;
 use crate::model::fingerprint::Fingerprint;
-use crate::model::system::{each_difference, Action, Failure, StateStatus, StateVector, Worker};
+use crate::model::system::{Action, Failure, StateStatus, StateVector, Worker, each_difference};
 
 /// A reusable buffer for the output of [`Worker::expand`], which computes the outgoing transitions of a batch of
 /// states.

@@ -3,11 +3,11 @@
 //! State fingerprints use additive Zobrist hashing, so a step updates them in time proportional to the number of
 //! components that it changes.
 
-use xxhash_rust::xxh3::{xxh3_128, xxh3_64};
+use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
+use crate::model::system::StateVector;
 #[cfg(any(feature = "runtime", feature = "interpret"))]
 use crate::model::system::each_difference;
-use crate::model::system::StateVector;
 
 /// A hash that identifies a state. The checker treats states with equal fingerprints as the same state.
 ///

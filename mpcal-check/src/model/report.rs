@@ -198,7 +198,10 @@ impl fmt::Display for Report {
                 "{generated} {states} on random walks of length up to {depth}, in {elapsed:.1?}"
             )?;
         } else {
-            write!(f, "{generated} {states} generated, {distinct} distinct, depth {depth}, in {elapsed:.1?}")?;
+            write!(
+                f,
+                "{generated} {states} generated, {distinct} distinct, depth {depth}, in {elapsed:.1?}"
+            )?;
             if self.incomplete {
                 write!(f, "; a limit was reached, so not every state was explored")?;
             }

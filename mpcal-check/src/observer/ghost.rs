@@ -20,7 +20,7 @@ use mpcal_values::steps::Access;
 use mpcal_values::{Data, Function, Seq, Value};
 
 use super::link::{self, Delivery, Explanation};
-use super::{function, shortened, ObservedVariable};
+use super::{ObservedVariable, function, shortened};
 use crate::engine::context::ModelContext;
 
 const HAS_STARTED: &str = "the observer has started from an initial state";
@@ -508,7 +508,9 @@ impl MappedAccess {
 
         let message = shortened(message);
         let inbox = shortened(before);
-        format!("is unknown since {id} received {message}, which `{name}` cannot deliver from {inbox}: {help}")
+        format!(
+            "is unknown since {id} received {message}, which `{name}` cannot deliver from {inbox}: {help}"
+        )
     }
 }
 

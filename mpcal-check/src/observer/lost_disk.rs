@@ -7,7 +7,7 @@
 use mpcal_compiler::eval::State;
 use mpcal_sim::simulation::Failure;
 
-use super::ghost::{after_crash, disk_losses, Operation};
+use super::ghost::{Operation, after_crash, disk_losses};
 use super::{Cause, Observer};
 
 impl Observer {

@@ -13,14 +13,14 @@ use mpcal_compiler::eval::{Program, State, Transition};
 use mpcal_compiler::trees::Standard;
 use mpcal_runtime::{Inspection, LogPosition, StepEffects};
 use mpcal_sim::simulation::{Failure, Observe, Simulation, World};
-use mpcal_values::operators::value_index_mut;
 use mpcal_values::Value;
+use mpcal_values::operators::value_index_mut;
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
 use super::ghost::edit;
-use super::{shortened, ObservedVariable, Observer};
-use crate::engine::context::{describe_fault, file_and_line, ModelContext};
+use super::{ObservedVariable, Observer, shortened};
+use crate::engine::context::{ModelContext, describe_fault, file_and_line};
 use crate::engine::interpreted::Interpreted;
 
 /// The most combinations of the environment's choices that are tried for one process in one state.

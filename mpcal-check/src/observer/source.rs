@@ -11,7 +11,7 @@ use mpcal_compiler::{Sources, Span};
 use mpcal_sim::simulation::{BranchSource, RecordedStep, SectionSource};
 use mpcal_values::Value;
 
-use super::{parameter_value, ModelContext, ObservedVariable};
+use super::{ModelContext, ObservedVariable, parameter_value};
 
 fn range(sources: &Sources, span: Span) -> Range<(usize, usize)> {
     let file = sources.file(span);

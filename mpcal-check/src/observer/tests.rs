@@ -6,11 +6,11 @@ use std::sync::Arc;
 use mpcal_compiler::{Compilation, Options, Source};
 use mpcal_runtime::Inspection;
 use mpcal_sim::simulation::Invariants;
-use mpcal_values::steps::Access;
 use mpcal_values::Value;
+use mpcal_values::steps::Access;
 
-use super::ghost::{Ghosts, MappedAccess, Operation};
 use super::ObservedVariable;
+use super::ghost::{Ghosts, MappedAccess, Operation};
 use crate::Interpreted;
 
 const INBOXES: &str = "[n \\in 1..3 |-> <<>>]";

@@ -26,15 +26,15 @@ use crate::model::fingerprint::Fingerprint;
 use crate::model::system::{Action, Failure, StateStatus, StateVector, System, Worker};
 use crate::search::dump::Dump;
 use crate::search::limits::{
-    Deadline, Limits, Pace, Phase, Progress, BATCH_TIME, PROGRESS_INTERVAL,
+    BATCH_TIME, Deadline, Limits, PROGRESS_INTERVAL, Pace, Phase, Progress,
 };
 use crate::search::liveness::monitor::LivenessMonitor;
 use crate::search::liveness::recorder::Recorder;
 use crate::search::pool::WorkerPool;
-use crate::search::{saving, Checkpoint, Error, SearchOptions as Options};
+use crate::search::{Checkpoint, Error, SearchOptions as Options, saving};
 use crate::store::checkpoint::{self, SearchCounters};
 use crate::store::deduplicator::Deduplicator;
-use crate::store::frontier::{Frontier, MemoryBudget, BLOCK};
+use crate::store::frontier::{BLOCK, Frontier, MemoryBudget};
 use crate::store::visited::VisitedSet;
 
 /// The raw result of a search, before liveness checking and before states are decoded for display.

@@ -8,7 +8,7 @@ use mpcal_values::EvalError;
 
 use crate::model::fingerprint::Fingerprint;
 use crate::model::system::{Action, Failure, StateStatus, StateVector, System, Worker};
-use crate::search::breadth_first::{merge_coverage, Counterexample, SearchResult};
+use crate::search::breadth_first::{Counterexample, SearchResult, merge_coverage};
 use crate::search::limits::{Deadline, Limits, Phase, Progress, ProgressReporter};
 
 /// The state of a depth-first search.

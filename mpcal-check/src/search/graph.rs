@@ -9,7 +9,7 @@ use foldhash::HashMap;
 use mpcal_values::EvalError;
 
 use crate::model::system::{
-    each_difference, Action, Failure, StateStatus, StateVector, System, Worker,
+    Action, Failure, StateStatus, StateVector, System, Worker, each_difference,
 };
 
 /// The reachable states of a system and the transitions between them, without the steps that change nothing.

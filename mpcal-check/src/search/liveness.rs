@@ -34,8 +34,8 @@ use std::sync::Arc;
 
 use mpcal_values::EvalError;
 
-use self::behaviours::reader::GraphReader;
 use self::behaviours::BehaviourGraph;
+use self::behaviours::reader::GraphReader;
 use self::components::CycleFinder;
 pub(crate) use self::dead_ends::CutOff;
 use self::definedness::TotalPredicates;
@@ -46,8 +46,8 @@ use self::product::Behaviour;
 use self::recorder::{Recorder, StutterTest};
 use crate::model::fingerprint::Fingerprint;
 pub use crate::model::formula::Formula;
-use crate::model::system::{each_difference, Action, Failure, Fairness, System, Worker};
-use crate::search::graph::{initial_failure, Graph};
+use crate::model::system::{Action, Failure, Fairness, System, Worker, each_difference};
+use crate::search::graph::{Graph, initial_failure};
 use crate::search::pool::WorkerPool;
 
 /// A named temporal property that every fair behaviour must satisfy.

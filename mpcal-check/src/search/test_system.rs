@@ -1,8 +1,8 @@
 //! A system for the unit tests of the searches. A state is one number, and closures define everything else.
 
 use std::ops::ControlFlow;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use mpcal_values::{EvalError, Value};
 

@@ -7,7 +7,7 @@ use fastrand::Rng;
 use mpcal_values::EvalError;
 
 use crate::model::system::{Action, StateStatus, System, Worker};
-use crate::search::breadth_first::{merge_coverage, Counterexample, SearchResult};
+use crate::search::breadth_first::{Counterexample, SearchResult, merge_coverage};
 use crate::search::limits::{Deadline, Limits, Phase, Progress, ProgressReporter};
 
 /// The number of ids in the initial states from which walks start. A system with more contributes a uniform sample.

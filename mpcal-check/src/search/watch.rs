@@ -1,8 +1,8 @@
 //! [`ViolationWatch`], which tells another thread that a search is about to report a violation.
 
 use std::cell::RefCell;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 thread_local! {
     /// The watch of the innermost call of [`ViolationWatch::observe`] on this thread.

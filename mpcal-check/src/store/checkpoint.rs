@@ -369,15 +369,17 @@ mod tests {
             head: &[],
             blocks: &|_| Ok(()),
         };
-        assert!(save(
-            &file,
-            &counts,
-            &values,
-            [&mut level, &mut next],
-            &visited,
-            Some(graph)
-        )
-        .is_err());
+        assert!(
+            save(
+                &file,
+                &counts,
+                &values,
+                [&mut level, &mut next],
+                &visited,
+                Some(graph)
+            )
+            .is_err()
+        );
         assert_eq!(std::fs::read_to_string(&file).unwrap(), "earlier");
         assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 1);
     }

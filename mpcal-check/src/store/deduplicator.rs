@@ -6,7 +6,7 @@
 use std::io;
 
 use crate::model::expansion::{CompactTransition, ExpansionView};
-use crate::model::system::{select, StateVector};
+use crate::model::system::{StateVector, select};
 use crate::store::frontier::Frontier;
 use crate::store::visited::{InsertScratch, VisitedEntry, VisitedSet};
 

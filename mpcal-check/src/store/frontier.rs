@@ -18,7 +18,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use crate::model::deltas::ComponentChanges;
-use crate::model::system::{each_difference, StateVector};
+use crate::model::system::{StateVector, each_difference};
 use crate::store::scratch::SpillFile;
 
 /// The number of states that the frontier compresses together into one block. A thread takes one block at a time to

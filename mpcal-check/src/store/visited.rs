@@ -24,7 +24,7 @@ use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 use parking_lot::Mutex;
 
-use crate::collections::table::{Table, OCCUPIED, PAYLOAD_BITS};
+use crate::collections::table::{OCCUPIED, PAYLOAD_BITS, Table};
 use crate::model::fingerprint::Fingerprint;
 use crate::store::visited::runs::SortedRun;
 

@@ -7,7 +7,7 @@ use super::message_sets::SetAccesses;
 use super::messages::Messages;
 use super::recording::Recording;
 use super::replicas::Replicas;
-use super::schedule::{ranks, Dependency, Event};
+use super::schedule::{Dependency, Event, ranks};
 use super::unchecked::UncheckedAccesses;
 use crate::engine::interpreted::Interpreted;
 

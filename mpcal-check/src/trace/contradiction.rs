@@ -11,13 +11,13 @@ use std::collections::VecDeque;
 use mpcal_compiler::eval::{Crashes, Isolated, IsolatedStep};
 use mpcal_values::{Seq, Value};
 
+use super::Step;
 use super::incarnations::CrashAnalysis;
 use super::logs::{Logs, MAX_UNDONE_STEPS};
-use super::messages::{value_in, Messages};
+use super::messages::{Messages, value_in};
 use super::schedule::Event;
-use super::Step;
-use crate::engine::interpreted::trace_state::TraceState;
 use crate::engine::interpreted::Interpreted;
+use crate::engine::interpreted::trace_state::TraceState;
 
 /// The number of possible local states at which the replay of a process gives up.
 const MAX_STATES: usize = 256;

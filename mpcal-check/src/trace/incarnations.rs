@@ -9,13 +9,13 @@ use std::collections::HashSet;
 use std::ops::Range;
 use std::rc::Rc;
 
-use mpcal_values::steps::Access;
 use mpcal_values::Value;
+use mpcal_values::steps::Access;
 
 use super::logs::{Logs, MAX_UNDONE_STEPS};
 use super::recording::Step;
-use crate::engine::interpreted::trace_state::TraceState;
 use crate::engine::interpreted::Interpreted;
+use crate::engine::interpreted::trace_state::TraceState;
 
 /// An analysis that infers which recorded steps were undone by a crash. A crash undoes a step if the step's writes had
 /// not yet reached the disk. Processes are identified by their indices in the model.

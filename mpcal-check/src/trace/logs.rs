@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeSet, HashSet};
 
+use super::StepId;
 use super::recording::{ProcessLog, Recording, Step};
 use super::schedule::Event;
-use super::StepId;
 use crate::engine::interpreted::Interpreted;
 
 /// The maximum number of recorded steps that trace validation assumes one crash can undo. A crash undoes a step if the

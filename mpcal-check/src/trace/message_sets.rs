@@ -1,8 +1,8 @@
 //! The order that sets of messages give to recorded steps: a message is sent before any process sees it.
 
 use foldhash::HashMap;
-use mpcal_values::steps::Access;
 use mpcal_values::Value;
+use mpcal_values::steps::Access;
 
 use super::schedule::{Dependency, Event};
 

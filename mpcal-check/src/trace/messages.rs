@@ -12,9 +12,9 @@ use std::ops::Range;
 
 use foldhash::HashMap;
 use mpcal_compiler::trees::Standard;
+use mpcal_values::Value;
 use mpcal_values::operators::value_at;
 use mpcal_values::steps::{Access, Cause, MessageId};
-use mpcal_values::Value;
 
 use self::queues::Queue;
 pub(super) use self::queues::QueueProgress;

@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 
 use mpcal_compiler::eval::Crashes;
 
+use super::Recording;
 use super::logs::Logs;
 use super::schedule::Event;
-use super::Recording;
-use crate::engine::interpreted::trace_state::TraceState;
 use crate::engine::interpreted::Interpreted;
+use crate::engine::interpreted::trace_state::TraceState;
 
 /// The time from the last step of a node to its restart, or to the end of the recording.
 pub(super) struct Outage {

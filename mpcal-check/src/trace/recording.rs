@@ -9,10 +9,10 @@ use std::sync::Arc;
 
 use lz4_flex::frame::FrameDecoder;
 use mpcal_values::steps::{
-    tail, Access, Cause, Digest, Frame, Merge, Parameter, CAUSES, DIGEST, HEAD, HEAD_4, MAX_FRAME,
-    MERGE,
+    Access, CAUSES, Cause, DIGEST, Digest, Frame, HEAD, HEAD_4, MAX_FRAME, MERGE, Merge, Parameter,
+    tail,
 };
-use mpcal_values::{opaque, Schema, Str, Value};
+use mpcal_values::{Schema, Str, Value, opaque};
 
 /// The recorded steps of all processes in one run of a system: the input to trace validation.
 #[derive(Clone, Debug, Default)]

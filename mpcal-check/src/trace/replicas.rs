@@ -8,14 +8,14 @@
 //! events that remain form a single sequence of versions.
 
 use foldhash::HashMap;
-use mpcal_values::steps::{Digest, Merge, ReplicaVersion};
 use mpcal_values::Value;
+use mpcal_values::steps::{Digest, Merge, ReplicaVersion};
 
 use super::logs::Logs;
-use super::messages::{value_in, Location};
+use super::messages::{Location, value_in};
 use super::schedule::{Dependency, Event};
-use crate::engine::interpreted::trace_state::TraceState;
 use crate::engine::interpreted::Interpreted;
+use crate::engine::interpreted::trace_state::TraceState;
 
 /// A replica, across its restarts. Its merges form a [lane](super::schedule).
 struct Replica {

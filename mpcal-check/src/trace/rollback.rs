@@ -8,16 +8,16 @@ use std::ops::Range;
 
 use mpcal_compiler::eval::{AccessKind, Isolated};
 use mpcal_compiler::trees::Standard;
-use mpcal_values::steps::Access;
 use mpcal_values::Value;
+use mpcal_values::steps::Access;
 
 use super::contradiction::{distinct, isolated_starts, isolated_step};
 use super::logs::Logs;
 use super::messages::Messages;
 use super::outages::{Outage, Outages};
 use super::schedule::Event;
-use crate::engine::interpreted::trace_state::TraceState;
 use crate::engine::interpreted::Interpreted;
+use crate::engine::interpreted::trace_state::TraceState;
 
 /// The most steps of one process that a crash undoes, even if the logs suggest more.
 const MAX_ROLLBACK: usize = 5_000;

@@ -37,8 +37,8 @@ use super::outages::Outages;
 use super::replicas::MergeReplay;
 use super::schedule::Event;
 use super::{Divergence, Progress, Recording, StepId, Verdict};
-use crate::engine::interpreted::trace_state::TraceState;
 use crate::engine::interpreted::Interpreted;
+use crate::engine::interpreted::trace_state::TraceState;
 use crate::model::system::Failure;
 
 /// The settings for up to four attempts to match a recording against the model. Trace validation runs one search per

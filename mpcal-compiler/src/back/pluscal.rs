@@ -60,8 +60,8 @@ use crate::ir::normal::Normal;
 use crate::ir::origins::{LabelOrigin, Origins};
 use crate::ir::resolved::{Initial, Model, VariableId};
 use crate::ir::trees::Trees;
-use crate::syntax::ast::{Fairness, Module};
 use crate::syntax::File;
+use crate::syntax::ast::{Fairness, Module};
 
 pub(crate) use items::items;
 pub(crate) use observe::observe;

@@ -542,11 +542,7 @@ impl<'m> Emitter<'m> {
     /// Returns the Rust type of a function parameter: `Copy` types are passed by value and all others by reference.
     fn parameter_type(&self, t: &Type) -> TokenStream {
         let rust = self.rust_type(t);
-        if t.is_copy() {
-            rust
-        } else {
-            quote!(&#rust)
-        }
+        if t.is_copy() { rust } else { quote!(&#rust) }
     }
 
     /// Returns the identifier of a variable or bound name.

@@ -18,16 +18,16 @@ use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::ops::Range;
 
-pub(crate) use self::crashes::{wrapper, Crashes};
 #[cfg(feature = "interpret")]
 pub(crate) use self::crashes::{CRASH_ACTION, DISK_LOSS_ACTION};
+pub(crate) use self::crashes::{Crashes, wrapper};
 use self::fair_branches::FairActions;
 use super::pluscal::body::comments;
-use super::pluscal::expr::{ExprPrinter, Spellings, ATOM};
+use super::pluscal::expr::{ATOM, ExprPrinter, Spellings};
 use super::pluscal::layout::indent;
 use super::pluscal::lower::{LoweredAlgorithm, LoweredProcess, TargetLanguage};
-use super::pluscal::pretty::{self, group, FILL, INDENT};
-use super::pluscal::section::{self, assigned_before_call, SectionContext};
+use super::pluscal::pretty::{self, FILL, INDENT, group};
+use super::pluscal::section::{self, SectionContext, assigned_before_call};
 use super::tla::formula::{LocalAction, TlaFormula};
 use crate::back::pluscal::clash;
 use crate::back::pluscal::control_flow::{is_single_label_loop, jumps, pc_varies};
@@ -38,8 +38,8 @@ use crate::ir::normal::{Jump, Section};
 use crate::ir::production;
 use crate::ir::resolved::{Initial, VariableId};
 use crate::ir::trees::Trees;
-use crate::syntax::ast::Module;
 use crate::syntax::File;
+use crate::syntax::ast::Module;
 
 /// Translates a model to TLA+ definitions. Returns `None` if an error was reported.
 ///

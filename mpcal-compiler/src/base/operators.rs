@@ -127,7 +127,9 @@ const fn also_on_strings(operator: Operator) -> Operator {
     }
 }
 
-const TEMPORAL: Runtime = NoRust("a temporal operator describes whole behaviours, not a single state: list the formula under `PROPERTY` in the configuration");
+const TEMPORAL: Runtime = NoRust(
+    "a temporal operator describes whole behaviours, not a single state: list the formula under `PROPERTY` in the configuration",
+);
 const ACTION: Runtime =
     NoRust("an action operator describes a step between two states, not a single state");
 const USER: Runtime = NoRust("the module does not define this operator symbol");

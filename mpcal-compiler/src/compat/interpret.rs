@@ -4,8 +4,8 @@
 
 use mpcal_values::Value;
 
-pub use crate::execution::*;
 use crate::Span;
+pub use crate::execution::*;
 
 /// The former name of [`ExplorationSummary`].
 #[deprecated(note = "renamed to `ExplorationSummary`")]

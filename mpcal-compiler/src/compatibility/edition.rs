@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{compare_types, Area, Comparison, Finding, Impact, Rename, Scope, Version};
+use super::{Area, Comparison, Finding, Impact, Rename, Scope, Version, compare_types};
 use crate::back::rust::{type_printer, variant_names};
 use crate::base::source::Sources;
 use crate::compilation::Compilation;

@@ -3,7 +3,7 @@
 use mpcal_schema::check_compatible;
 
 use super::interface::{Item, Role};
-use super::resolution::{differences, Difference, DifferenceKind, Filler, Rules};
+use super::resolution::{Difference, DifferenceKind, Filler, Rules, differences};
 use super::{Area, Finding, Impact, Version};
 use crate::base::source::Span;
 use crate::ir::layout::{Field, Layout, LayoutKind};
@@ -93,7 +93,9 @@ pub(super) fn of_constants(
         "the constant `{}` {edit}, and nodes whose constants differ refuse each other",
         constant.name
     );
-    let help = format!("keep the constants as they are, or list the old `MODEL_HASH` as `compatible`, or {STOP_ALL}");
+    let help = format!(
+        "keep the constants as they are, or list the old `MODEL_HASH` as `compatible`, or {STOP_ALL}"
+    );
     Some(of_handshake(&constant.name, message, version, constant.span).help(help))
 }
 
@@ -250,8 +252,10 @@ pub(super) fn of_pair(old: &Item, new: &Item) -> Vec<Finding> {
         MIGRATE
     };
     let breaking = |message| {
-        vec![Finding::new(new, Version::New, Impact::Breaking, message)
-            .help(format!("undo this edit, or {remedy}"))]
+        vec![
+            Finding::new(new, Version::New, Impact::Breaking, message)
+                .help(format!("undo this edit, or {remedy}")),
+        ]
     };
     let name = &new.name;
     if old.indices.len() != new.indices.len() {
@@ -270,8 +274,7 @@ pub(super) fn of_pair(old: &Item, new: &Item) -> Vec<Finding> {
         let message = format!(
             "`{name}` was stored {before} and is now stored {after}, so the node refuses to start"
         );
-        let help =
-            "undo the change of its indices: a variable is stored by entry only while all are fixed, like `self`";
+        let help = "undo the change of its indices: a variable is stored by entry only while all are fixed, like `self`";
         return vec![Finding::new(new, Version::New, Impact::Breaking, message).help(help)];
     }
     match (old.role, new.role) {
@@ -286,7 +289,7 @@ pub(super) fn of_pair(old: &Item, new: &Item) -> Vec<Finding> {
         }
         (Role::Messages(_), Role::Messages(_)) => {}
         (before, after) if before != after => {
-            return breaking(format!("`{name}` is now another kind of resource"))
+            return breaking(format!("`{name}` is now another kind of resource"));
         }
         _ => {}
     }
@@ -386,33 +389,50 @@ fn stored(item: &Item, kind: DifferenceKind, path: &str) -> Finding {
             let (impact, effect) = match filler {
                 Filler::Default => (Impact::Safe, "gets its default"),
                 Filler::Initial => (Impact::Safe, "gets its initial value"),
-                Filler::MaybeInitial => {
-                    (Impact::Conditional, "has no default, so only records that the initial value also has convert")
-                }
-                Filler::Nothing if is_variable => (Impact::Conditional, "has no value in a call that is in progress"),
-                Filler::Nothing => (Impact::Breaking, "has no default, so no stored record converts"),
+                Filler::MaybeInitial => (
+                    Impact::Conditional,
+                    "has no default, so only records that the initial value also has convert",
+                ),
+                Filler::Nothing if is_variable => (
+                    Impact::Conditional,
+                    "has no value in a call that is in progress",
+                ),
+                Filler::Nothing => (
+                    Impact::Breaking,
+                    "has no default, so no stored record converts",
+                ),
             };
-            let finding = finding(impact, format!("the new {noun} `{name}` {effect}")).at(Version::New, field.span);
+            let finding = finding(impact, format!("the new {noun} `{name}` {effect}"))
+                .at(Version::New, field.span);
             match impact {
                 Impact::Safe => finding,
-                _ if is_variable => finding.help(format!("upgrade while no process is in the procedure, or {MIGRATE}")),
+                _ if is_variable => finding.help(format!(
+                    "upgrade while no process is in the procedure, or {MIGRATE}"
+                )),
                 Impact::Conditional | Impact::Breaking => finding.help(default_help(&field)),
             }
         }
         DifferenceKind::UnknownField(Field { name, span, .. }) => finding(
             Impact::Breaking,
-            format!("the {noun} `{name}` is removed or renamed, and the runtime discards no stored data"),
+            format!(
+                "the {noun} `{name}` is removed or renamed, and the runtime discards no stored data"
+            ),
         )
         .help(format!("keep the {noun}, or {MIGRATE}"))
         .at(Version::Old, span),
         DifferenceKind::UnknownVariant(variant) => {
             let text = variant.text();
             let (message, keep) = match item.role == Role::Archetype && path.ends_with(".pc") {
-                true => {
-                    (format!("the label {text} is removed, so a process that has stopped there cannot resume"), "label")
-                }
+                true => (
+                    format!(
+                        "the label {text} is removed, so a process that has stopped there cannot resume"
+                    ),
+                    "label",
+                ),
                 false => (
-                    format!("{text} is no longer possible, so a stored value that contains it does not convert"),
+                    format!(
+                        "{text} is no longer possible, so a stored value that contains it does not convert"
+                    ),
                     "variant",
                 ),
             };
@@ -422,31 +442,50 @@ fn stored(item: &Item, kind: DifferenceKind, path: &str) -> Finding {
         }
         DifferenceKind::UnexpectedTag(tag) => finding(
             Impact::Safe,
-            format!("a stored {} is loaded, although the new version never writes it", tag.text()),
+            format!(
+                "a stored {} is loaded, although the new version never writes it",
+                tag.text()
+            ),
         )
         .at(Version::Old, tag.span),
-        DifferenceKind::Ambiguous(variant) => {
-            finding(Impact::Breaking, format!("a stored {} lacks fields of several new variants", variant.text()))
-                .help(format!("keep a variant with exactly these fields, or {MIGRATE}"))
-                .at(Version::Old, variant.span)
-        }
-        DifferenceKind::Merged(variant) => {
-            finding(Impact::Conditional, format!("different elements or keys may become the same {}", variant.text()))
-                .help(format!("keep the variants apart, or {MIGRATE}"))
-                .at(Version::New, variant.span)
-        }
+        DifferenceKind::Ambiguous(variant) => finding(
+            Impact::Breaking,
+            format!(
+                "a stored {} lacks fields of several new variants",
+                variant.text()
+            ),
+        )
+        .help(format!(
+            "keep a variant with exactly these fields, or {MIGRATE}"
+        ))
+        .at(Version::Old, variant.span),
+        DifferenceKind::Merged(variant) => finding(
+            Impact::Conditional,
+            format!(
+                "different elements or keys may become the same {}",
+                variant.text()
+            ),
+        )
+        .help(format!("keep the variants apart, or {MIGRATE}"))
+        .at(Version::New, variant.span),
         DifferenceKind::Narrowed(from, to, span) => {
-            let message =
-                format!("the type narrows from {} to {}, so some values do not convert", from.text(), to.text());
+            let message = format!(
+                "the type narrows from {} to {}, so some values do not convert",
+                from.text(),
+                to.text()
+            );
             finding(Impact::Conditional, message)
-                .help(format!("keep the old type with a `@type` annotation, or {MIGRATE}"))
+                .help(format!(
+                    "keep the old type with a `@type` annotation, or {MIGRATE}"
+                ))
                 .at(Version::New, span)
         }
-        DifferenceKind::Changed(from, to, span) => {
-            finding(Impact::Breaking, format!("the type changes from {} to {}", from.text(), to.text()))
-                .help(format!("keep the old type, or {MIGRATE}"))
-                .at(Version::New, span)
-        }
+        DifferenceKind::Changed(from, to, span) => finding(
+            Impact::Breaking,
+            format!("the type changes from {} to {}", from.text(), to.text()),
+        )
+        .help(format!("keep the old type, or {MIGRATE}"))
+        .at(Version::New, span),
     }
 }
 
@@ -503,8 +542,9 @@ fn sent(item: &Item, kind: DifferenceKind, sender: Version) -> Option<Finding> {
         DifferenceKind::UnknownField(field) => one_sided(field, sender),
         DifferenceKind::UnexpectedTag(tag) => {
             let text = tag.text();
-            let message =
-                format!("{to} nodes never write {text} here, but their type holds it, so they receive it at once");
+            let message = format!(
+                "{to} nodes never write {text} here, but their type holds it, so they receive it at once"
+            );
             finding(Impact::Safe, message).at(sender, tag.span)
         }
         DifferenceKind::UnknownVariant(variant) => {

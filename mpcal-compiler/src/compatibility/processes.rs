@@ -47,7 +47,9 @@ pub(super) fn findings(
                 format!(
                     "the process `{name}` is removed or renamed, and its node's log and its calls are named after it"
                 ),
-                format!("keep the name, or keep the nodes' names in a cluster file and pass `--ignore {name}`"),
+                format!(
+                    "keep the name, or keep the nodes' names in a cluster file and pass `--ignore {name}`"
+                ),
                 Version::Old,
                 before.span,
             );
@@ -55,7 +57,9 @@ pub(super) fn findings(
         };
         if ids(old, old_sources, before) != ids(new, new_sources, after) {
             add(
-                format!("the ids of `{name}` may have changed, and a process finds its stored state by its id"),
+                format!(
+                    "the ids of `{name}` may have changed, and a process finds its stored state by its id"
+                ),
                 format!("pass `--ignore {name}` if every process whose state matters keeps its id"),
                 Version::New,
                 after.span,
@@ -63,8 +67,12 @@ pub(super) fn findings(
         }
         for call in calls(old, before).difference(&calls(new, after)) {
             add(
-                format!("`{name}` has no call `{call}` any more, so a call that is in progress never returns"),
-                format!("keep the parameter's name, or upgrade between calls and pass `--ignore {name}`"),
+                format!(
+                    "`{name}` has no call `{call}` any more, so a call that is in progress never returns"
+                ),
+                format!(
+                    "keep the parameter's name, or upgrade between calls and pass `--ignore {name}`"
+                ),
                 Version::New,
                 after.span,
             );

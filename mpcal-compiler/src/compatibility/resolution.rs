@@ -6,7 +6,7 @@
 
 use std::collections::HashSet;
 
-use mpcal_schema::{are_paired, choose, have_disjoint_tags, Fit, Type};
+use mpcal_schema::{Fit, Type, are_paired, choose, have_disjoint_tags};
 
 use super::matching::LayoutInput;
 use crate::base::source::Span;

@@ -15,7 +15,7 @@ use crate::ir::resolved::Model;
 use crate::ir::trees::CheckableModel;
 use crate::ir::trees::Trees;
 use crate::middle::annotations::fair;
-use crate::middle::environment::{mark_fair_branches, BoundRemover};
+use crate::middle::environment::{BoundRemover, mark_fair_branches};
 
 /// The cached results of this module's queries, which report no diagnostics of their own.
 #[derive(Debug, Default)]

@@ -3,8 +3,8 @@
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use super::spec::{SpecCompilation, SpecOptions};
 use super::Compilation;
+use super::spec::{SpecCompilation, SpecOptions};
 use crate::base::source::Source;
 use crate::front::load::ModuleReader;
 

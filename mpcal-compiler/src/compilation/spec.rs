@@ -20,7 +20,7 @@ use crate::front::community::library_module;
 use crate::front::configuration::Configuration;
 use crate::front::crashes::annotated_count;
 use crate::front::load::ModuleReader;
-use crate::front::spec::load::{load, Translated};
+use crate::front::spec::load::{Translated, load};
 use crate::front::spec::{bundle, invariants};
 use crate::ir::resolved::Variable;
 use crate::ir::scenario::Scenario;

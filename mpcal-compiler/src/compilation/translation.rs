@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use super::{on_stack, Compilation};
+use super::{Compilation, on_stack};
 use crate::back::pluscal::lower::TargetLanguage;
 use crate::back::pluscal::{self, Translation};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
@@ -12,11 +12,11 @@ use crate::ir::origins::Origins;
 use crate::ir::trees::Trees;
 use crate::middle::infer::TypedModel;
 use crate::middle::recorded::{self, TraceSpecification};
+use crate::syntax::File;
 use crate::syntax::ast::Module;
 use crate::syntax::header::{self, Dialect};
 use crate::syntax::portability;
 use crate::syntax::region;
-use crate::syntax::File;
 use crate::tools::names::Meaning;
 
 impl Compilation {

@@ -12,7 +12,7 @@ use std::fmt;
 use mpcal_values::Value;
 
 pub use self::parse::without_deadlock;
-pub(crate) use self::parse::{configured_names, parse, ConfiguredName, NameScope};
+pub(crate) use self::parse::{ConfiguredName, NameScope, configured_names, parse};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;

@@ -23,15 +23,15 @@ mod sharing;
 mod substitution;
 mod text;
 
-pub(crate) use self::hints::restore_parameter_names;
 use self::hints::Hints;
+pub(crate) use self::hints::restore_parameter_names;
 use self::importer::Importer;
 use self::occurrences::{NameSet, Occurrences};
 use self::sharing::LinkedLibraries;
 use crate::base::diagnostic::Diagnostics;
 use crate::base::source::{Sources, Span};
 use crate::front::load::{self, ModuleReader};
-use crate::syntax::ast::{is_standard_statement, Block, Import, ImportSource, Module, Name, Unit};
+use crate::syntax::ast::{Block, Import, ImportSource, Module, Name, Unit, is_standard_statement};
 
 /// The libraries of a model as they are written.
 #[derive(Debug, Default)]

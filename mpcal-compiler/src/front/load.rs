@@ -6,13 +6,13 @@ use std::collections::{HashMap, HashSet, VecDeque};
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators::STANDARD_MODULES;
-use crate::base::source::{Source, Sources, MAX_BYTES};
+use crate::base::source::{MAX_BYTES, Source, Sources};
 use crate::base::symbol::Symbol;
 use crate::front::community;
 use crate::front::modules::Rules;
 use crate::syntax;
 use crate::syntax::ast::{Module, Name, Unit};
-use crate::syntax::region::{find_region, TLA};
+use crate::syntax::region::{TLA, find_region};
 
 /// A callback that returns the path and text of the module with the given name, or `None` if there is no such module.
 pub type Loader<'l> = dyn Fn(&str) -> Option<(String, String)> + Sync + 'l;

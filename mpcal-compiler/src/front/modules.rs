@@ -26,9 +26,9 @@ mod units;
 use std::collections::HashSet;
 
 use self::expr::LabelScope;
-use self::program::{term, EntityId, InstanceId, ModuleId, Program};
-pub(super) use self::reference::wrong_arity;
+use self::program::{EntityId, InstanceId, ModuleId, Program, term};
 use self::reference::Target;
+pub(super) use self::reference::wrong_arity;
 pub(super) use self::symbols::defined_twice;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators::OPERATORS;

@@ -22,7 +22,7 @@ mod usage;
 
 use std::collections::HashMap;
 
-use crate::base::diagnostic::{count_of, Diagnostic, Diagnostics};
+use crate::base::diagnostic::{Diagnostic, Diagnostics, count_of};
 use crate::base::operators;
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;

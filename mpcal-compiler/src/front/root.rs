@@ -12,10 +12,10 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Source, Sources};
 use crate::base::symbol::Symbol;
 use crate::front::configuration::Configuration;
-use crate::front::load::{load, ModuleReader, MAX_CHAIN};
+use crate::front::load::{MAX_CHAIN, ModuleReader, load};
 use crate::syntax;
 use crate::syntax::ast::{Block, Module, Name, Unit};
-use crate::syntax::region::{has_markers, TLA};
+use crate::syntax::region::{TLA, has_markers};
 
 /// The files that lead from a model to the root module, each after those that it extends.
 pub(crate) struct Wrappers {

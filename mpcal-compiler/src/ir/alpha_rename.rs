@@ -14,7 +14,7 @@ use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, OperatorId};
 
-use free::{bound_by, FreeName};
+use free::{FreeName, bound_by};
 
 /// A concrete operator that takes the place of an operator parameter, such as `F` in `Apply(F(_), x) == F(x)`. An
 /// [`AlphaRenamer`] makes the substitution while it copies an expression.

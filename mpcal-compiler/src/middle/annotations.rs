@@ -18,7 +18,7 @@ use crate::base::symbol::Symbol;
 use crate::ir::resolved::{Annotations, Model};
 use crate::middle::infer::check_annotation;
 use crate::syntax::annotations::keywords::{TYPE, TYPE_ALIAS};
-use crate::syntax::annotations::{join_comment_lines, Mention, DECLARATION_PREFIXES};
+use crate::syntax::annotations::{DECLARATION_PREFIXES, Mention, join_comment_lines};
 use crate::syntax::ast::Block;
 
 /// Collects the type aliases and the annotations of all declarations in `model`.
@@ -302,7 +302,7 @@ fn collect_aliases(file: &Source, found: &mut Annotations, out: &mut Diagnostics
 
 #[cfg(test)]
 mod tests {
-    use super::{starts_with_declaration, Source, Sources, TYPE};
+    use super::{Source, Sources, TYPE, starts_with_declaration};
 
     #[test]
     fn finds_annotation_in_preceding_comment() {

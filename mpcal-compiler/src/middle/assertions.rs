@@ -14,8 +14,8 @@ use crate::base::fresh_name::fresh_name;
 use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::ir::alpha_rename::free::{free_names, FreeName};
 use crate::ir::alpha_rename::AlphaRenamer;
+use crate::ir::alpha_rename::free::{FreeName, free_names};
 use crate::ir::normal::{End, Jump, Step};
 use crate::ir::resolved::{
     Binding, BoundId, Clause, ClauseBinding, Definition, Expr, ExprKind, Formula, Initial,

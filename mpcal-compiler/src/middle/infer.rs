@@ -60,12 +60,12 @@ use crate::ir::production;
 use crate::ir::resolved::{Argument, ConstantId, Expr, ExprId, MappingMacroId, Model, VariableId};
 use crate::ir::types::{KindEnum, Record, TagEnum, Type};
 use generate::infer_with;
-use recursive_types::{break_cycles, DynamicLocations};
+use recursive_types::{DynamicLocations, break_cycles};
 
 pub(crate) use always_fails::warn_failures;
-pub(crate) use annotation_mismatch::check_annotations;
 #[cfg(feature = "interpret")]
 pub use annotation_mismatch::AnnotatedType;
+pub(crate) use annotation_mismatch::check_annotations;
 pub(crate) use choose_order::warn_choose_order;
 pub(crate) use collections::is_empty;
 pub(crate) use narrowed_request::warn_narrowed_requests;

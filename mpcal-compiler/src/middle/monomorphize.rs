@@ -14,7 +14,7 @@ use crate::ir::alpha_rename::AlphaRenamer;
 use crate::ir::normal::{Block, MappingBody, Normal, Step};
 use crate::ir::resolved::{Argument, Expr, ExprKind, Initial, Model, OperatorId};
 use crate::ir::types::Type;
-use crate::middle::infer::{infer, is_empty, Types};
+use crate::middle::infer::{Types, infer, is_empty};
 
 /// The maximum number of rounds of monomorphization. Each round copies the polymorphic operators for each of their
 /// calls, and then infers types again.

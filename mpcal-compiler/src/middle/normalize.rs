@@ -16,8 +16,8 @@ use super::operator_reads;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::ir::alpha_rename::free::bound_by;
 use crate::ir::alpha_rename::AlphaRenamer;
+use crate::ir::alpha_rename::free::bound_by;
 use crate::ir::normal::{Block, Body, End, Jump, MappingBody, Normal, Section, Step};
 use crate::ir::resolved::{
     Argument, BoundId, Expr, ExprKind, Label, MappingMacro, Model, PathStep, Stmt, StmtKind,

@@ -69,8 +69,7 @@ RecordedTaken(taken, process) ==
 ///
 /// The invariant holds as long as the model has not reproduced every step of the trace. A violation therefore means
 /// success: TLC has found a behaviour of the model that takes all recorded steps.
-pub const UNEXPLAINED: &str =
-    "Unexplained == \\E process \\in DOMAIN Recorded : recordedTaken[process] < Len(Recorded[process])\n";
+pub const UNEXPLAINED: &str = "Unexplained == \\E process \\in DOMAIN Recorded : recordedTaken[process] < Len(Recorded[process])\n";
 
 /// A trace specification: a model that is instrumented to take only recorded steps, for validation with TLC.
 ///

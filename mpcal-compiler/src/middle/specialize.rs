@@ -29,7 +29,7 @@ use crate::base::fresh_name::fresh_name;
 use crate::base::operators::{self, Fixity, Op, Operator};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::ir::alpha_rename::free::{free_names, FreeName};
+use crate::ir::alpha_rename::free::{FreeName, free_names};
 use crate::ir::alpha_rename::{AlphaRenamer, Replacement};
 use crate::ir::normal::{Block, End, MappingBody, Normal, Step};
 use crate::ir::resolved::{

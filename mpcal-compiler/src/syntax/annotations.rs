@@ -8,8 +8,8 @@ pub(crate) mod keywords;
 use std::ops::Range;
 
 use self::keywords::{Keyword, VIOLATION};
-use super::lex::{lex_range, TokenKind};
-use super::region::{find_region, PLUSCAL, TLA, WRAPPER};
+use super::lex::{TokenKind, lex_range};
+use super::region::{PLUSCAL, TLA, WRAPPER, find_region};
 use crate::base::diagnostic::Diagnostics;
 use crate::base::source::{Source, Sources, Span};
 
@@ -268,7 +268,7 @@ pub(crate) fn join_comment_lines(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::keywords::{EDITION, KEYWORDS};
-    use super::{mentions, Source};
+    use super::{Source, mentions};
 
     /// One text for each way in which a file is lexed, with a place for a string or a comment.
     const FILES: [&str; 7] = [

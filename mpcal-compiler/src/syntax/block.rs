@@ -3,11 +3,11 @@
 //! A *part* is one such declaration: an import, `define` section, macro, procedure, mapping macro, archetype, variable list or
 //! process. After a syntax error, parsing resumes at the next part.
 
+use nom::Parser;
 use nom::branch::alt;
 use nom::combinator::{cond, opt};
 use nom::multi::{separated_list0, separated_list1};
 use nom::sequence::{delimited, preceded, terminated};
-use nom::Parser;
 
 use super::contract::{self, Contract};
 use super::expr::expr;
@@ -16,7 +16,7 @@ use super::lex::{LexerOutput, Token, TokenKind};
 use super::module::{definitions, with_argument};
 use super::p_syntax::{self, Replacement};
 use super::stmt::{arguments, body, initializer};
-use super::tokens::{name, symbol, wildcards, word, ParseContext, Res, Tokens};
+use super::tokens::{ParseContext, Res, Tokens, name, symbol, wildcards, word};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Source, Span};
 use crate::syntax::ast::{
@@ -191,7 +191,7 @@ fn next_part(mut i: Tokens<'_>, error_at: u32) -> Tokens<'_> {
             TokenKind::Symbol("{") => depth += 1,
             TokenKind::Symbol("}") => depth -= 1,
             TokenKind::Word if depth <= 0 && token.span.start > error_at && starts_part(i) => {
-                return i
+                return i;
             }
             _ => {}
         }

@@ -1,13 +1,13 @@
 //! The parser for bracketed expressions: tuples, sets, functions, records and subscripted actions.
 
+use nom::Parser;
 use nom::branch::alt;
 use nom::multi::{separated_list0, separated_list1};
 use nom::sequence::{delimited, preceded, terminated};
-use nom::Parser;
 
 use super::expr::{boxed, expr, node, prefix_operator, primary};
 use super::lex::TokenKind;
-use super::tokens::{any_word, name, symbol, word, Res, Tokens};
+use super::tokens::{Res, Tokens, any_word, name, symbol, word};
 use crate::syntax::ast::{Binding, Expr, ExprKind, Name, PathSegment};
 
 /// Parses a tuple, `<<a, b>>`, or an angle action, `<<A>>_v`.

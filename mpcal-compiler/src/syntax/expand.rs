@@ -4,12 +4,12 @@
 
 use std::collections::{HashMap, HashSet};
 
-use crate::base::diagnostic::{count_of, Diagnostic, Diagnostics};
+use crate::base::diagnostic::{Diagnostic, Diagnostics, count_of};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{
-    is_standard_statement, AssignmentTarget, Binding, Block, Expr, ExprKind, Initial, Macro, Name,
-    PathSegment, Stmt, StmtKind, Unit,
+    AssignmentTarget, Binding, Block, Expr, ExprKind, Initial, Macro, Name, PathSegment, Stmt,
+    StmtKind, Unit, is_standard_statement,
 };
 use crate::syntax::label::{inner, inner_mut};
 

@@ -1,17 +1,17 @@
 //! The parser for TLA+ expressions, which uses precedence climbing over the operator table.
 
+use nom::Parser;
 use nom::branch::alt;
 use nom::combinator::opt;
 use nom::multi::separated_list1;
 use nom::sequence::{delimited, preceded, terminated};
-use nom::Parser;
 
 use super::brackets::{binding, bracket, separator_at_level, set, simple, tuple};
 use super::lex::{Token, TokenKind};
 use super::module::let_definitions;
 use super::reference::reference;
 use super::tokens::{
-    any_word, measure_height, name, nested, record_height, symbol, word, Res, Tokens,
+    Res, Tokens, any_word, measure_height, name, nested, record_height, symbol, word,
 };
 use crate::base::diagnostic::Diagnostic;
 use crate::base::operators::{self, Fixity, Op};
@@ -408,7 +408,7 @@ fn nonfix<'a>(start: Tokens<'a>, s: &'static str) -> Res<'a, Expr> {
     let mut args = args.into_iter();
     let kind = match (args.next(), args.next(), args.next()) {
         (Some(a), Some(b), None) if operators::infix(s).is_some() => {
-            return Ok((i, join_as(start, i, s, a, b)))
+            return Ok((i, join_as(start, i, s, a, b)));
         }
         (Some(a), None, None) if operators::postfix(s).is_some() => {
             ExprKind::Postfix(s, Box::new(a))

@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use crate::base::source::Source;
 use crate::syntax::lex::skip_trivia;
-use crate::syntax::region::{find_region, PLUSCAL};
+use crate::syntax::region::{PLUSCAL, find_region};
 
 /// The language in which a block is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

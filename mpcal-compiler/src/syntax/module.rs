@@ -1,17 +1,17 @@
 //! The parser for TLA+ modules and their units (declarations and definitions).
 
+use nom::Parser;
 use nom::branch::alt;
 use nom::combinator::opt;
 use nom::multi::{separated_list0, separated_list1};
 use nom::sequence::{delimited, preceded, terminated};
-use nom::Parser;
 
 use super::brackets::binding;
 use super::expr::{expr, prefix_operator};
 use super::lex::{Token, TokenKind};
 use super::proof;
 use super::reference::argument;
-use super::tokens::{name, nested, symbol, word, ParseContext, Res, Tokens};
+use super::tokens::{ParseContext, Res, Tokens, name, nested, symbol, word};
 use crate::base::diagnostic::Diagnostics;
 use crate::base::operators::{self, Op};
 use crate::base::source::Source;

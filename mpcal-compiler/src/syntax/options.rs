@@ -4,7 +4,7 @@
 //! statement anywhere in the file. The fairness options are written into the block before macro expansion, so that all
 //! back ends and the interpreter agree with `pcal.trans`.
 
-use crate::base::diagnostic::{nearest, Diagnostic, Diagnostics};
+use crate::base::diagnostic::{Diagnostic, Diagnostics, nearest};
 use crate::base::source::{Source, Span};
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{Block, Fairness, Initial};

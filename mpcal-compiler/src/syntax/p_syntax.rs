@@ -3,18 +3,18 @@
 //! It builds the tree that the same algorithm has in C-syntax with braces around every body. It also records the
 //! [`Replacement`]s that turn the text into that C-syntax. Parsing stops at the first syntax error.
 
+use nom::Parser;
 use nom::branch::alt;
 use nom::combinator::opt;
 use nom::multi::separated_list0;
 use nom::sequence::delimited;
-use nom::Parser;
 
 use super::block::{fairness, parameters, semicolons, uniprocess, variable};
 use super::expr::expr;
 use super::lex::{Token, TokenKind};
 use super::module::definitions;
 use super::stmt::{self, initializer, label, nest_arms, unlabelled, with_binding};
-use super::tokens::{measure_height, name, nested, record_height, symbol, word, Res, Tokens};
+use super::tokens::{Res, Tokens, measure_height, name, nested, record_height, symbol, word};
 use crate::base::source::Span;
 use crate::syntax::ast::{
     Block, Expr, Macro, Procedure, Process, ProcessKind, Stmt, StmtKind, Variable,

@@ -2,18 +2,18 @@
 //!
 //! Grammar: *TLA+2: A Preliminary Guide*, section 7.
 
+use nom::Parser;
 use nom::branch::alt;
 use nom::combinator::opt;
 use nom::multi::separated_list1;
 use nom::sequence::{preceded, terminated};
-use nom::Parser;
 
 use super::brackets::binding;
 use super::expr::expr;
 use super::lex::{Token, TokenKind};
 use super::module::{inner_definition, operator_shape};
 use super::reference::is_operator;
-use super::tokens::{name, nested, symbol, word, Res, Tokens};
+use super::tokens::{Res, Tokens, name, nested, symbol, word};
 use crate::syntax::ast::{Statement, Unit};
 
 /// Parses the statement and the optional proof after the keyword `THEOREM`.

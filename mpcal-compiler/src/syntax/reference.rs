@@ -1,12 +1,12 @@
 //! The parser for name references in expressions, and for operators passed as arguments.
 
+use nom::Parser;
 use nom::multi::separated_list1;
 use nom::sequence::delimited;
-use nom::Parser;
 
 use super::expr::{expr, lambda};
 use super::lex::{Token, TokenKind};
-use super::tokens::{name, symbol, Res, Tokens};
+use super::tokens::{Res, Tokens, name, symbol};
 use crate::base::operators;
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{Expr, ExprKind, Name};

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Source, Span};
-use crate::syntax::lex::{markers, BEGIN_TRANSLATION, BEGIN_WRAPPER, END_TRANSLATION, END_WRAPPER};
+use crate::syntax::lex::{BEGIN_TRANSLATION, BEGIN_WRAPPER, END_TRANSLATION, END_WRAPPER, markers};
 
 /// The comment that marks a module written by `mpcal-build tla`.
 pub(crate) const GENERATED: &str = "\\* Written by `mpcal-build tla`";

@@ -13,7 +13,7 @@ use super::ast::{
 };
 use super::expand::walk;
 use super::options::AlgorithmOptions;
-use super::region::{find_region, TLA};
+use super::region::{TLA, find_region};
 use super::{expand, label};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Source, Span};
@@ -21,7 +21,7 @@ use crate::base::stable_hash::{HashEncoder, Hasher};
 use crate::base::symbol::Symbol;
 
 use canonical::{Effect, Spelling};
-use steps::{steps, Step};
+use steps::{Step, steps};
 
 /// The text before the checksum in the first line of a translation by `mpcal-build tla`.
 const CHECKSUM: &str = "\\* Translated by `mpcal-build tla` from the algorithm with the checksum ";

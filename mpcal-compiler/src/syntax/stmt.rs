@@ -1,17 +1,17 @@
 //! The parser for statements: PlusCal's C-syntax with the extensions of MPCal.
 
+use nom::Parser;
 use nom::branch::alt;
 use nom::combinator::opt;
 use nom::multi::{many1, separated_list0, separated_list1};
 use nom::sequence::{delimited, preceded};
-use nom::Parser;
 
 use super::block::{cannot_be_statement, semicolons};
 use super::brackets::access_path;
 use super::expr::expr;
 use super::lex::{Token, TokenKind};
 use super::tokens::{
-    measure_height, name, nested, record_height, symbol, wildcards, word, ParseFailure, Res, Tokens,
+    ParseFailure, Res, Tokens, measure_height, name, nested, record_height, symbol, wildcards, word,
 };
 use crate::base::diagnostic::Diagnostic;
 use crate::base::source::Span;

@@ -13,7 +13,7 @@ use nom::{IResult, Input, Needed};
 
 use super::lex::{Token, TokenKind};
 use super::{MAX_CHAIN, MAX_DEPTH};
-use crate::base::diagnostic::{nearest, Diagnostic, Diagnostics};
+use crate::base::diagnostic::{Diagnostic, Diagnostics, nearest};
 use crate::base::operators::advice_for_rust_operator;
 use crate::base::source::{Source, Span};
 use crate::base::symbol::Symbol;

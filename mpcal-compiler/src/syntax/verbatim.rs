@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::ast::Module;
 use super::expr::unescape;
-use super::lex::{lex, LexerStop, Token, TokenKind};
+use super::lex::{LexerStop, Token, TokenKind, lex};
 use super::module::parse_in;
 use super::tokens::ParseContext;
 use crate::base::diagnostic::Diagnostics;

@@ -15,10 +15,10 @@ use crate::base::symbol::Symbol;
 use crate::syntax::ast::{Block, Label, ProcessKind, Stmt, StmtKind};
 use crate::syntax::block::parse_with_replacements;
 use crate::syntax::header::{self, Dialect};
-use crate::syntax::label::{self, bodies, inner, inner_mut, labels, Labelling};
-use crate::syntax::lex::{lex, module_header, LexerOutput, LexerStop, TokenKind};
+use crate::syntax::label::{self, Labelling, bodies, inner, inner_mut, labels};
+use crate::syntax::lex::{LexerOutput, LexerStop, TokenKind, lex, module_header};
 use crate::syntax::options::AlgorithmOptions;
-use crate::syntax::region::{has_markers, PLUSCAL};
+use crate::syntax::region::{PLUSCAL, has_markers};
 use crate::syntax::{self, expand};
 
 /// Returns the text of `source` with its PlusCal algorithm rewritten as an MPCal block.

@@ -10,7 +10,7 @@ mod tool_mode;
 
 use std::fmt::Write;
 
-pub use self::behaviour::{behaviour, Behaviour, PrintedState};
+pub use self::behaviour::{Behaviour, PrintedState, behaviour};
 use crate::base::source::{Source, Sources};
 pub use crate::ir::origins::{LabelOrigin, Origins};
 

@@ -38,7 +38,7 @@ use crate::base::stack::with_stack;
 use crate::base::symbol::Symbol;
 use crate::front::configuration;
 use crate::syntax::ast::Initial;
-use crate::syntax::region::{find_region, TLA};
+use crate::syntax::region::{TLA, find_region};
 use crate::syntax::stale_translation;
 
 /// The number of rounds of inlining after which the converter gives up. A round inlines one macro, or one level of calls.

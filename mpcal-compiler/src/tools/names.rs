@@ -14,7 +14,7 @@ pub mod rename;
 
 use std::collections::{HashMap, HashSet};
 
-use crate::base::operators::{Operator, OPERATORS};
+use crate::base::operators::{OPERATORS, Operator};
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::front::imports::Libraries;

@@ -1,8 +1,8 @@
 //! The Rust names that are derived from strings, and the changes of their meaning between two versions.
 
-use expect_test::{expect, Expect};
-use mpcal_compiler::compatibility::{compare, Scope};
+use expect_test::{Expect, expect};
 use mpcal_compiler::Compilation;
+use mpcal_compiler::compatibility::{Scope, compare};
 
 use super::compilation;
 

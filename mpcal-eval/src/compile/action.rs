@@ -9,12 +9,12 @@
 use std::cell::Cell;
 use std::sync::Arc;
 
-use super::analysis::{address, Level};
+use super::analysis::{Level, address};
 use super::builtins::junction;
 use super::scope::emptying;
-use super::{solutions, Compiler, Scoped, NO_CASE};
+use super::{Compiler, NO_CASE, Scoped, solutions};
 use crate::difference::Difference;
-use crate::machine::{choice_site, Code, Eval, Machine};
+use crate::machine::{Code, Eval, Machine, choice_site};
 use crate::probe::Flag;
 use crate::spec::{Binder, Builtin, Definition, Location, Term, TermKind};
 use crate::value::ValueId;
@@ -136,7 +136,7 @@ fn run_all(actions: &[Action], m: &mut Machine, next: Continuation<'_>) -> Eval<
                 (Action::Test(_), _) => return Ok(false),
                 (Action::Branch(enumerate), []) => return enumerate(m, next),
                 (Action::Branch(enumerate), rest) => {
-                    return enumerate(m, &|m| run_all(rest, m, next))
+                    return enumerate(m, &|m| run_all(rest, m, next));
                 }
             }
         }

@@ -311,7 +311,7 @@ impl Analysis {
                     has_loop: true,
                     has_enabled: true,
                     ..parts.join(primed(Level::State))
-                }
+                };
             }
             TermKind::Builtin(
                 Builtin::Prime

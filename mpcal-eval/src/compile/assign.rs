@@ -4,9 +4,9 @@
 
 use super::action::{Action, Goal};
 use super::builtins::push_forced;
-use super::scope::{emptying, MAX_UNFOLDED_CELLS};
+use super::scope::{MAX_UNFOLDED_CELLS, emptying};
 use super::{Compiler, Scoped};
-use crate::machine::{choice_site, Code, Eval, Machine, NEXT};
+use crate::machine::{Code, Eval, Machine, NEXT, choice_site};
 use crate::spec::{Builtin, TermKind};
 use crate::value::{Symbolic, ValueId};
 

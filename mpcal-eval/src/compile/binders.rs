@@ -14,7 +14,7 @@ use super::analysis::Level;
 use super::bounds::Bounds;
 use super::scope::Scope;
 use super::searches::search;
-use super::{builtins, Compiler, Scoped};
+use super::{Compiler, Scoped, builtins};
 use crate::difference::Difference;
 use crate::machine::{Closure, Code, Eval, Laziness, Machine, Pattern, Site, Size};
 use crate::spec::{Binder, Builtin, ChoiceOrder, LocalId, Term, TermKind};
@@ -252,7 +252,7 @@ impl<'s> Compiler<'s> {
                 match m.catch(|m| build(m, set))? {
                     Ok(filtered) => return Ok(filtered),
                     Err(error) if summary.is_impure || m.is_strict => {
-                        return Err(m.raise_lazy(error, Laziness::IfUnused))
+                        return Err(m.raise_lazy(error, Laziness::IfUnused));
                     }
                     Err(_) => {}
                 }
@@ -305,7 +305,7 @@ impl<'s> Compiler<'s> {
                 match m.catch(|m| tabulate(m, domain))? {
                     Ok(function) => return Ok(function),
                     Err(error) if summary.is_impure || m.is_strict => {
-                        return Err(m.raise_lazy(error, laziness))
+                        return Err(m.raise_lazy(error, laziness));
                     }
                     Err(_) => {}
                 }

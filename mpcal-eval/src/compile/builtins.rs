@@ -3,7 +3,7 @@
 use super::analysis::address;
 use super::strict::after_captures;
 use super::{Compiler, Scoped};
-use crate::library::{self, Effect, Native, Passing, MAX_PARAMETERS};
+use crate::library::{self, Effect, MAX_PARAMETERS, Native, Passing};
 use crate::machine::{Code, ErrorKind, Eval, Machine, Operator, ReadSet};
 use crate::probe::ProbeKind;
 use crate::spec::{Builtin, Location, Term, TermKind};

@@ -10,7 +10,7 @@ use std::sync::{Arc, OnceLock};
 use foldhash::HashMap;
 
 use super::action::{Action, Continuation, Mode};
-use super::analysis::{address, is_loop, Level};
+use super::analysis::{Level, address, is_loop};
 use super::scope::{Binding, Callee};
 use super::strict::after_captures;
 use super::{Compiler, Scoped};
@@ -111,8 +111,7 @@ impl<'s> Compiler<'s> {
             let index = self.scopes.find(*id, t.scope);
             match self.scopes.binding(index).clone() {
                 Binding::Local(_, Some(depth)) if depth < self.scopes.prime_depth => {
-                    let message =
-                        "a recursive operator can prime a parameter only in its own body, unless the argument is a variable or a constant";
+                    let message = "a recursive operator can prime a parameter only in its own body, unless the argument is a variable or a constant";
                     return Code::failing(t.term.location, message);
                 }
                 Binding::Local(local, _) => return Code::Local(local),

@@ -251,7 +251,7 @@ impl<'s> Compiler<'s> {
                 return Some((body, holds));
             }
             (TermKind::Builtin(Builtin::Not, operands), _) => {
-                return Some((t.with(&operands[0]), !holds))
+                return Some((t.with(&operands[0]), !holds));
             }
             (TermKind::Builtin(Builtin::And, parts), false)
             | (TermKind::Builtin(Builtin::Or, parts), true) => {

@@ -68,7 +68,7 @@ impl<'s> Compiler<'s> {
                     .collect();
             }
             TermKind::Builtin(Builtin::Unchanged, subscript) => {
-                return self.listed_variables(t.with(&subscript[0]), budget)
+                return self.listed_variables(t.with(&subscript[0]), budget);
             }
             TermKind::Exists(binders, body) => {
                 let mut scope = t.scope;

@@ -5,7 +5,7 @@
 //! TLC's number of generated states, while each successor is computed only once.
 
 use super::action::{Goal, Mode};
-use super::analysis::{address, is_loop, Level};
+use super::analysis::{Level, address, is_loop};
 use super::bounds::Bounds;
 use super::{Compiler, Scoped};
 use crate::difference::Difference;

@@ -6,7 +6,7 @@ mod statements;
 
 use foldhash::{HashMap, HashSet};
 
-use super::analysis::{address, Level};
+use super::analysis::{Level, address};
 use super::scope::{self, Callee, Scope};
 use super::{Compiler, Obligation, Scoped};
 use crate::graph::{Binding, Form, Graph, NodeId};
@@ -251,7 +251,7 @@ impl<'s> Inliner<'_, 's> {
     fn form(&mut self, t: Scoped<'s>) -> Outcome {
         let (form, operands) = match &t.term.kind {
             TermKind::Local(..) | TermKind::Call(..) | TermKind::Let(..) => {
-                return self.reference(t)
+                return self.reference(t);
             }
             TermKind::Builtin(builtin, operands) => return self.builtin(t, *builtin, operands),
             TermKind::Case(arms, other) => return self.case(t, arms, other.as_deref()),

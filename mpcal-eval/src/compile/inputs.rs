@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use super::analysis::{each_bound, Level};
+use super::analysis::{Level, each_bound};
 use super::scope::{Binding, Scope};
 use super::{Compiler, Scoped};
 use crate::machine::{Code, Input, Source, ValueSite};

@@ -5,7 +5,7 @@
 
 use super::bounds::Bounds;
 use super::builtins::{binary, push_forced};
-use super::scope::{emptying, MAX_UNFOLDED_CELLS};
+use super::scope::{MAX_UNFOLDED_CELLS, emptying};
 use super::{Compiler, Scoped};
 use crate::machine::{Code, Eval, Machine};
 use crate::spec::{Builtin, Dialect, Term, TermKind};

@@ -7,7 +7,7 @@ use mpcal_values::Value;
 
 use super::action::{Action, Goal};
 use super::analysis::address;
-use super::{Compiler, COLLECT};
+use super::{COLLECT, Compiler};
 use crate::machine::Code;
 use crate::probe::{Context, Flag, ProbeKind};
 use crate::spec::{Builtin, Term, TermKind};

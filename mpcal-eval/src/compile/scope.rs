@@ -7,8 +7,8 @@
 use std::rc::Rc;
 use std::sync::Arc;
 
-use super::analysis::{address, Level, Summary};
-use super::{share, Compiler};
+use super::analysis::{Level, Summary, address};
+use super::{Compiler, share};
 use crate::machine::{Code, ReadSet};
 use crate::spec::{Definition, DefinitionId, LocalId, Location, Term, TermKind};
 use crate::value::ValueId;

@@ -3,7 +3,7 @@
 //! A search succeeds on a huge, unbuilt set if it ends early. Apart from a range, which no search builds, only a
 //! [marked](crate::Marks::streamed) set may stay unbuilt, or the checker would pass a step that stops a node.
 
-use super::bounds::{any_element, Bounds};
+use super::bounds::{Bounds, any_element};
 use super::strict::form;
 use super::{Compiler, Scoped};
 use crate::difference::Difference;

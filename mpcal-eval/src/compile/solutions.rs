@@ -4,7 +4,7 @@
 //! unassigned variables, and the slot and value of each write. A memoized list of solutions starts with its length.
 
 use super::action::{Action, Continuation};
-use crate::machine::{Eval, Machine, Site, NEXT};
+use crate::machine::{Eval, Machine, NEXT, Site};
 use crate::value::ValueId;
 
 /// One decoded solution.

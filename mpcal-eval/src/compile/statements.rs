@@ -10,8 +10,8 @@ use std::sync::atomic::Ordering;
 use foldhash::HashMap;
 
 use super::assign::CompiledUpdate;
-use super::{solutions, Compiler, Scoped, COLLECT};
-use crate::machine::{choice_site, Code, Eval, Machine, Site, NEXT, NOW};
+use super::{COLLECT, Compiler, Scoped, solutions};
+use crate::machine::{Code, Eval, Machine, NEXT, NOW, Site, choice_site};
 use crate::processes::{Event, Part, Processes, Statement};
 use crate::sampling::combine;
 use crate::spec::{LocalId, Location, Term, Update};
@@ -447,7 +447,7 @@ impl ProcessCode {
                 Instruction::Either(arms) => {
                     return arms
                         .iter()
-                        .try_for_each(|arm| self.explore(m, process, *arm))
+                        .try_for_each(|arm| self.explore(m, process, *arm));
                 }
                 Instruction::Mark(event) => {
                     if !event.load(Ordering::Relaxed) {

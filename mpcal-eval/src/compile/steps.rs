@@ -7,7 +7,7 @@ use super::analysis::substitutions_of;
 use super::builtins::junction;
 use super::{Compiler, Scoped};
 use crate::difference::Difference;
-use crate::machine::{choice_site, Code, Eval, Machine, ReadSet, Registers, NEXT, NOW};
+use crate::machine::{Code, Eval, Machine, NEXT, NOW, ReadSet, Registers, choice_site};
 use crate::spec::{Builtin, Location, TermKind};
 use crate::value::ValueId;
 

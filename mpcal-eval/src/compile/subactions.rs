@@ -6,7 +6,7 @@
 
 use foldhash::HashSet;
 
-use super::analysis::{address, Level};
+use super::analysis::{Level, address};
 use super::scope::Binding;
 use super::{Compiler, Scoped};
 use crate::machine::Code;

@@ -231,7 +231,7 @@ impl<'s> Compiler<'s> {
                         return Err(error(
                             t,
                             "an element of this set is not a tuple of the right length",
-                        ))
+                        ));
                     }
                 };
                 self.count_term(t)
@@ -371,13 +371,13 @@ impl<'s> Compiler<'s> {
                 return self
                     .expand(t, binders, body)
                     .and_then(|p| all(self, p))
-                    .map(Temporal::All)
+                    .map(Temporal::All);
             }
             TermKind::Exists(binders, body) => {
                 return self
                     .expand(t, binders, body)
                     .and_then(|p| all(self, p))
-                    .map(Temporal::any)
+                    .map(Temporal::any);
             }
             TermKind::Case(arms, other) => {
                 let mut rest = other.as_deref().map_or(Ok(Temporal::any([])), |other| {
@@ -438,7 +438,7 @@ impl<'s> Compiler<'s> {
                 return Err(error(
                     t,
                     "a temporal formula cannot be an operand of this operator",
-                ))
+                ));
             }
         })
     }

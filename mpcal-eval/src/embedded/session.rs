@@ -6,15 +6,14 @@ use mpcal_values::Value;
 
 use super::Expressions;
 use crate::difference::Difference;
-use crate::machine::{Error, ErrorKind, Eval, Machine, ReadSet, Size, NEXT, NOW};
+use crate::machine::{Error, ErrorKind, Eval, Machine, NEXT, NOW, ReadSet, Size};
 use crate::spec::LocalId;
 use crate::value::{Exchange, ValueId};
 
 /// The size in bytes to which a thread's values may grow before the next session starts without them.
 const MAX_BYTES: u64 = 128 << 20;
 
-const TOO_REPETITIVE: &str =
-    "out of memory: a value repeats its parts too often to be expanded; bound it with a \
+const TOO_REPETITIVE: &str = "out of memory: a value repeats its parts too often to be expanded; bound it with a \
                               CONSTRAINT, or use `verify --as-tla`, which stores each part once";
 
 /// A value in a [`Session`], which may be a set that has not been built. It is meaningless in any other session.

@@ -5,7 +5,7 @@ mod csv;
 mod text;
 
 use super::collections::{elements, entry, field, record, unquoted};
-use super::{json, Module, Native};
+use super::{Module, Native, json};
 use crate::binary;
 use crate::machine::{Eval, Machine, Operator};
 use crate::value::ValueId;
@@ -118,7 +118,7 @@ fn fill(m: &mut Machine, template: &str, arguments: &[String]) -> Eval<String> {
             _ => {
                 return Err(m.fail(format!(
                     "the template {template:?} has a placeholder other than %s and %1$s"
-                )))
+                )));
             }
         };
         let value = value
@@ -208,7 +208,7 @@ fn write_with_options(m: &mut Machine, path: ValueId, text: &str, options: Value
         let name = m.as_string(path)?;
         match m.run.host.read_file(&name) {
             Ok(_) if !must_exist => {
-                return Err(m.fail(format!("cannot create {name}: the file exists")))
+                return Err(m.fail(format!("cannot create {name}: the file exists")));
             }
             Err(message) if must_exist => return Err(m.fail(message)),
             _ => {}

@@ -75,7 +75,7 @@ fn encode(m: &mut Machine, out: &mut String, value: ValueId) -> Eval<()> {
         Kind::Set => encode_items(m, out, value, false)?,
         Kind::Function => encode_items(m, out, value, !m.store.is_sequence(value))?,
         Kind::Symbolic | Kind::Place => {
-            return Err(m.mismatch("a value that is small enough to write as JSON", value))
+            return Err(m.mismatch("a value that is small enough to write as JSON", value));
         }
     }
     Ok(())

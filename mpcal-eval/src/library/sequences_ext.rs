@@ -2,7 +2,7 @@
 
 use super::bags::bag_of_entries;
 use super::collections::{elements, permutations, slice};
-use super::sequences::{concatenate, prefix, string_of_units, units, LONG_PREFIX};
+use super::sequences::{LONG_PREFIX, concatenate, prefix, string_of_units, units};
 use super::{Module, Native};
 use crate::difference::Difference;
 use crate::machine::{Eval, Machine, Operator};

@@ -133,8 +133,7 @@ impl Machine {
     #[cold]
     fn refute_symmetry(&mut self, location: Location) -> Failed {
         self.run.ordered_quantifier.get_or_init(|| location);
-        let message =
-            "this expression may fail or take too long in another order of the elements: search without `--reduce`";
+        let message = "this expression may fail or take too long in another order of the elements: search without `--reduce`";
         let failed = self.fail_as(ErrorKind::Asymmetry, message);
         self.locate(failed, location)
     }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{Closure, Code, Eval, Failed, Frame, Machine, Pattern, NOW};
+use super::{Closure, Code, Eval, Failed, Frame, Machine, NOW, Pattern};
 use crate::difference::Difference;
 use crate::value::{Kind, Symbolic, ValueId};
 
@@ -120,7 +120,7 @@ impl Machine {
         let (shape, len) = match self.split_shape(function) {
             Some(split) => split,
             None if self.store.form(function) == Some(Symbolic::Function) => {
-                return Ok(self.store.item(function, 0))
+                return Ok(self.store.item(function, 0));
             }
             None => {
                 let function = self.explicit_function(function)?;

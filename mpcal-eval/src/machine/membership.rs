@@ -194,7 +194,7 @@ impl Machine {
                     Ok(false) => {}
                     Ok(true) => return self.make_up_operands([from, to], element).map(|()| true),
                     Err(error) => {
-                        return self.search_other_operands([from, to], set, element, error)
+                        return self.search_other_operands([from, to], set, element, error);
                     }
                 }
             }
@@ -240,7 +240,7 @@ impl Machine {
                 .filter_map(|partner| self.last_scalar(*partner));
             match scalars.find(|scalar| scalar.kind() != Kind::Model) {
                 Some(scalar) if self.store.dialect == Dialect::Tlc => {
-                    return Err(self.incomparable(scalar, collection))
+                    return Err(self.incomparable(scalar, collection));
                 }
                 Some(_) => self.notice(Difference::Incomparable),
                 None => {}
@@ -280,7 +280,7 @@ impl Machine {
                 .filter(|previous| previous.kind() != last.kind())
             {
                 Some(previous) if self.store.dialect == Dialect::Tlc => {
-                    return Err(self.incomparable(previous, last))
+                    return Err(self.incomparable(previous, last));
                 }
                 Some(_) => self.notice(Difference::Incomparable),
                 None => {}

@@ -20,7 +20,7 @@ use foldhash::HashMap;
 use self::blockers::Blocker;
 pub(super) use self::by_value::RowHash;
 pub(crate) use self::by_value::{Input, Source, ValueSite};
-use super::{Eval, Machine, ReadSet, NEXT, NOW};
+use super::{Eval, Machine, NEXT, NOW, ReadSet};
 use crate::value::ValueId;
 
 /// A place in the code whose results are memoized.

@@ -12,9 +12,9 @@ mod penalties;
 use foldhash::HashMap;
 
 use self::boundaries::boundary_index;
-use super::{Eval, Machine, Region, Site, Size, NEXT};
+use super::{Eval, Machine, NEXT, Region, Site, Size};
 use crate::sampling::{
-    combine, shuffled, ArmRecord, Choice, ChoicePath, Guide, Request, Sample, SITE_COUNT,
+    ArmRecord, Choice, ChoicePath, Guide, Request, SITE_COUNT, Sample, combine, shuffled,
 };
 use crate::spec::Location;
 use crate::value::{Symbolic, ValueId};

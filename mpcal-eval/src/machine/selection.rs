@@ -6,7 +6,7 @@
 
 use std::cmp::Ordering;
 
-use super::{Eval, Machine, ReadSet, NOW};
+use super::{Eval, Machine, NOW, ReadSet};
 use crate::value::{Kind, ValueId};
 
 /// One side of a comparison. `m` stands for the element.

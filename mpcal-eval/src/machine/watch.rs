@@ -7,7 +7,7 @@
 //! A cache must not hide a difference that has yet to be recorded, so the memo tables store nothing while one is
 //! withheld.
 
-use super::{ErrorKind, Eval, Machine, Operation, NEXT, NOW};
+use super::{ErrorKind, Eval, Machine, NEXT, NOW, Operation};
 use crate::difference::Difference;
 use crate::spec::{ChoiceOrder, Location};
 use crate::value::{Kind, ValueId};

@@ -80,7 +80,7 @@ impl Permutations {
                 None => {
                     return Err(
                         m.mismatch("a permutation of model values in the SYMMETRY", function)
-                    )
+                    );
                 }
             }
         }

@@ -15,12 +15,12 @@ use mpcal_values::Value;
 
 pub use self::abstraction::Abstraction;
 use self::decoding::Decoding;
-use super::digests::{Digests, Permutations};
 use super::Program;
-use crate::compile::{Label, Solution, COLLECT};
+use super::digests::{Digests, Permutations};
+use crate::compile::{COLLECT, Label, Solution};
 use crate::machine::{Error, Eval, Failed, Machine, NEXT, NOW};
 use crate::reduction::{Canonicalizer, Reduction};
-use crate::value::{Store, Symbolic, Unstorable, ValueId, MAX_DEPTH};
+use crate::value::{MAX_DEPTH, Store, Symbolic, Unstorable, ValueId};
 
 /// The number of parts of a variable that are inspected for its size.
 const MAX_MEASURED_PARTS: usize = 2000;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::digests::Permutations;
 use crate::compile::Action;
-use crate::machine::{Layout, Machine, Registers, Shape, NEXT, NOW};
+use crate::machine::{Layout, Machine, NEXT, NOW, Registers, Shape};
 use crate::value::{Store, ValueId};
 
 /// The deepest level to which a variable is split.

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use foldhash::{HashMap, HashSet};
 
 use super::inference::{Counter, Inference};
-use super::sorts::{magnitude, negated, Child, Restriction, SortId};
+use super::sorts::{Child, Restriction, SortId, magnitude, negated};
 use super::symmetry::MAX_ATOMS;
 use crate::spec::Location;
 use crate::value::{Kind, Store, ValueId};

@@ -2,15 +2,15 @@
 
 use foldhash::HashMap;
 
-use super::canonical::{members, Hypergraph};
+use super::Reduction;
+use super::canonical::{Hypergraph, members};
 use super::facts::Fact;
-use super::fragments::{key_of, lineage, Fragment, Fragments};
+use super::fragments::{Fragment, Fragments, key_of, lineage};
 use super::masks::{Mask, Owner};
 use super::symmetry::FIXED;
-use super::Reduction;
 use crate::machine::Machine;
-use crate::value::hashing::{mix, pair};
 use crate::value::ValueId;
+use crate::value::hashing::{mix, pair};
 
 /// The size of the cache at which it is emptied.
 const MAX_CACHED_BYTES: usize = 48 << 20;

@@ -9,7 +9,7 @@ use std::ops::Range;
 use foldhash::HashMap;
 
 use super::sorts::magnitude;
-use super::symmetry::{Symmetry, MAX_ATOMS};
+use super::symmetry::{MAX_ATOMS, Symmetry};
 use crate::value::hashing::{mix, of_scalar, pair};
 use crate::value::{Store, ValueId};
 

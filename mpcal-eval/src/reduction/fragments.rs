@@ -7,11 +7,11 @@ use std::ops::Range;
 
 use foldhash::HashMap;
 
+use super::Reduction;
 use super::facts::{Fact, Facts, Tag};
 use super::masks::{Mask, Owner};
 use super::reads::Skeleton;
-use super::symmetry::{Symmetry, FIXED, MAX_ATOMS};
-use super::Reduction;
+use super::symmetry::{FIXED, MAX_ATOMS, Symmetry};
 use crate::machine::{Layout, Machine};
 use crate::value::hashing::pair;
 use crate::value::{Kind, Store, ValueId};

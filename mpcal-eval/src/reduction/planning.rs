@@ -10,7 +10,7 @@ use super::masks::{self, Mask, Owner, Process};
 use super::mixtures::{compared_sorts, mixed_types, with_parts};
 use super::reads::{Control, Key};
 use super::sorts::{Child, SortId};
-use super::symmetry::{Class, Symmetry, MAX_ATOMS};
+use super::symmetry::{Class, MAX_ATOMS, Symmetry};
 use super::{Finding, FindingKind, Reduction, ReductionOptions};
 use crate::graph::{Binding, Form, Graph};
 use crate::machine::Layout;
@@ -381,13 +381,17 @@ impl Planner<'_> {
         let compared = &reduced & &compared_sorts(self.graph, classifier);
         if let Some([one, other]) = mixed_types(self.graph, classifier, compared.into_iter()) {
             self.findings.clear();
-            let message = format!("the model compares values that mix {one} and {other}, which may fail only in a skipped state");
+            let message = format!(
+                "the model compares values that mix {one} and {other}, which may fail only in a skipped state"
+            );
             self.report(FindingKind::Obstacle, message);
             return false;
         }
 
         if let Some([one, other]) = mixed_types(self.graph, classifier, reduced.into_iter()) {
-            let message = format!("a reduced value can mix {one} and {other}, so the search may miss an error from comparing them");
+            let message = format!(
+                "a reduced value can mix {one} and {other}, so the search may miss an error from comparing them"
+            );
             self.report(FindingKind::Caution, message);
         }
         true

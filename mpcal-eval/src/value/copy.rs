@@ -2,7 +2,7 @@
 
 use foldhash::HashMap;
 
-use super::{Store, ValueId, BOXED};
+use super::{BOXED, Store, ValueId};
 
 impl Store {
     /// Returns this store's id for a value of a state in `source`. `copies` has the values that are copied already.

@@ -3,7 +3,7 @@
 //! A node is `length, link, shape, item…`. The shape and the items identify the node. The link is a mutable word for
 //! the owner of the heap.
 
-use super::{ValueId, PAYLOAD_MASK};
+use super::{PAYLOAD_MASK, ValueId};
 
 const HEADER: usize = 3;
 

@@ -4,8 +4,8 @@
 //! dialect, so comparing two of them is comparing two integers.
 
 use std::cmp::Ordering;
-use std::sync::atomic::{self, AtomicBool};
 use std::sync::Arc;
+use std::sync::atomic::{self, AtomicBool};
 
 use foldhash::HashMap;
 use parking_lot::RwLock;

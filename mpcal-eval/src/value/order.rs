@@ -4,7 +4,7 @@
 
 use std::cmp::Ordering;
 
-use super::{Kind, Store, ValueId, INTEGER};
+use super::{INTEGER, Kind, Store, ValueId};
 use crate::spec::Dialect;
 
 /// The size up to which a linear scan of ids is faster than a binary search that compares values.

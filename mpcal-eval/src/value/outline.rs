@@ -4,7 +4,7 @@
 //! link also has the collection's depth, and its presence shows that the collection can be part of a state.
 
 use super::shared::check_elements;
-use super::{Kind, Store, Symbolic, Unstorable, ValueId, MAX_DEPTH};
+use super::{Kind, MAX_DEPTH, Store, Symbolic, Unstorable, ValueId};
 use crate::sampling::combine;
 
 /// The low bits of a link, which hold the depth.

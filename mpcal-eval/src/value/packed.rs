@@ -10,7 +10,7 @@ use std::hash::BuildHasher;
 use foldhash::fast::FixedState;
 use hashbrown::HashTable;
 
-use super::{ValueId, PAYLOAD_MASK};
+use super::{PAYLOAD_MASK, ValueId};
 
 const HEADER_WORDS: usize = 3;
 

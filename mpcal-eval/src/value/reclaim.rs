@@ -2,7 +2,7 @@
 
 use foldhash::{HashMap, HashSet};
 
-use super::{SharedValues, Store, ValueId, BOXED, PLACE};
+use super::{BOXED, PLACE, SharedValues, Store, ValueId};
 
 /// The values that a store has interned since some point in time.
 #[derive(Clone, Copy)]

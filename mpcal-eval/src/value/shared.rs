@@ -3,13 +3,13 @@
 //! Each thread evaluates in its own [`Store`], without synchronization. A value is copied between that store and the
 //! shared one only the first time that the thread writes it into a state, or reads it from one.
 
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 
 use super::packed::PackedHeap;
-use super::{Kind, Store, Symbolic, ValueId, BOXED, FUNCTION, MAX_DEPTH, PLACE, SET};
+use super::{BOXED, FUNCTION, Kind, MAX_DEPTH, PLACE, SET, Store, Symbolic, ValueId};
 use crate::spec::Dialect;
 
 /// The interned values of all states. A state vector holds ids of this store.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::heap::Heap;
-use super::{Kind, Names, ValueId, BOXED, FUNCTION, MODEL, SET, STRING, SYMBOLIC};
+use super::{BOXED, FUNCTION, Kind, MODEL, Names, SET, STRING, SYMBOLIC, ValueId};
 use crate::spec::Dialect;
 
 /// The values that one thread has built. A long loop [reclaims](Self::reclaim) its temporary values. Otherwise, the

@@ -142,7 +142,7 @@ impl Store {
                 (["(", " \\X ", ")"], &items[1..])
             }
             Symbolic::Product => {
-                return self.write_entries(out, items[0], &items[1..], ": ", limit)
+                return self.write_entries(out, items[0], &items[1..], ": ", limit);
             }
             Symbolic::Sequences => (["Seq(", "", ")"], items),
             Symbolic::Union => (["(", " \\cup ", ")"], items),

@@ -6,10 +6,10 @@ use gen_lsp_types::{
     CodeAction, CodeActionKind, CodeActionParams, CodeActionResponse, Range, TextEdit,
     WorkspaceEdit,
 };
-use mpcal_compiler::names::{Declaration, Kind};
 use mpcal_compiler::Span;
+use mpcal_compiler::names::{Declaration, Kind};
 
-use super::{diagnostics, RequestContext};
+use super::{RequestContext, diagnostics};
 use crate::position;
 use crate::snapshot::Snapshot;
 

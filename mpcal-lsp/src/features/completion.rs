@@ -5,16 +5,28 @@ use std::collections::BTreeMap;
 use gen_lsp_types::{
     CompletionItem, CompletionItemKind, CompletionParams, CompletionResponse, InsertTextFormat,
 };
-use mpcal_compiler::names::{standard_operators, Importable, Kind};
+use mpcal_compiler::names::{Importable, Kind, standard_operators};
 
 use super::RequestContext;
 
 /// Snippets for MPCal constructs, as (label, body in LSP snippet syntax).
 const SNIPPETS: &[(&str, &str)] = &[
-    ("archetype", "archetype ${1:Name}(ref ${2:resource}[_])\nvariables ${3:local} = ${4:0};\n{\n\t${5:start}:\n\t\t$0\n}"),
-    ("mapping macro", "mapping macro ${1:Name} {\n\tread {\n\t\tyield \\$variable;\n\t}\n\twrite {\n\t\tyield \\$value;\n\t}\n}"),
-    ("process", "process (${1:Node} \\in ${2:1..3}) == instance ${3:Archetype}(ref ${4:resource}[_])\n\tmapping ${4:resource}[_] via ${5:Macro};"),
-    ("procedure", "procedure ${1:Name}(${2:parameter})\n{\n\t${3:start}:\n\t\t$0\n\t\treturn;\n}"),
+    (
+        "archetype",
+        "archetype ${1:Name}(ref ${2:resource}[_])\nvariables ${3:local} = ${4:0};\n{\n\t${5:start}:\n\t\t$0\n}",
+    ),
+    (
+        "mapping macro",
+        "mapping macro ${1:Name} {\n\tread {\n\t\tyield \\$variable;\n\t}\n\twrite {\n\t\tyield \\$value;\n\t}\n}",
+    ),
+    (
+        "process",
+        "process (${1:Node} \\in ${2:1..3}) == instance ${3:Archetype}(ref ${4:resource}[_])\n\tmapping ${4:resource}[_] via ${5:Macro};",
+    ),
+    (
+        "procedure",
+        "procedure ${1:Name}(${2:parameter})\n{\n\t${3:start}:\n\t\t$0\n\t\treturn;\n}",
+    ),
     ("either", "either {\n\t$1\n} or {\n\t$2\n};"),
     ("with", "with (${1:x} \\in ${2:S}) {\n\t$0\n};"),
     ("while", "${1:loop}:\n\twhile (${2:TRUE}) {\n\t\t$0\n\t};"),

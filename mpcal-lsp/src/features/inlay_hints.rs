@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use gen_lsp_types::{InlayHint, InlayHintKind, InlayHintParams};
-use mpcal_compiler::names::Kind;
 use mpcal_compiler::Span;
+use mpcal_compiler::names::Kind;
 
 use super::RequestContext;
 use crate::position;

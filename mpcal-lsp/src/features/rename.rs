@@ -15,8 +15,8 @@ use mpcal_compiler::names::rename::{self, Edit, Refusal};
 use mpcal_compiler::names::{DeclarationId, Kind, Meaning};
 use mpcal_compiler::{Source, Sources, Span};
 
-use super::navigation::{declarations, in_dependents};
 use super::RequestContext;
+use super::navigation::{declarations, in_dependents};
 use crate::position;
 use crate::snapshot::{Buffers, Snapshot};
 

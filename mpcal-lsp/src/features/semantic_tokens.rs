@@ -87,7 +87,7 @@ pub(super) fn tokens(
             Meaning::Standard(op)
                 if op.module.is_empty() || !op.name.starts_with(char::is_alphabetic) =>
             {
-                continue
+                continue;
             }
             Meaning::Standard(_) => ("function", LIBRARY),
         };

@@ -3,8 +3,8 @@
 use std::fmt::Write;
 use std::fs;
 
-use expect_test::{expect, Expect};
-use serde_json::{json, Value};
+use expect_test::{Expect, expect};
+use serde_json::{Value, json};
 
 use super::Editor;
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use mpcal_eval::spec::{Binder, Builtin, Location, Term, TermKind};
 
-use super::binders::{only_element, HAS_CANDIDATE};
+use super::binders::{HAS_CANDIDATE, only_element};
 use super::scope::Scope;
 use super::{Check, Encoder, Strictness};
 use crate::smt::{Formula, Sort};

@@ -6,8 +6,8 @@ use std::rc::Rc;
 
 use mpcal_eval::spec::Term;
 
-use super::scope::Scope;
 use super::Encoder;
+use super::scope::Scope;
 use crate::smt::{Formula, Sort};
 use crate::symbolic::{Context, Generator, Kind, Part, Set, Symbolic};
 

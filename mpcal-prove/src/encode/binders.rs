@@ -4,8 +4,8 @@ use std::rc::Rc;
 
 use mpcal_eval::spec::{Binder, Builtin, Term, TermKind};
 
-use super::scope::{Binding, Scope};
 use super::Encoder;
+use super::scope::{Binding, Scope};
 use crate::smt::Formula;
 use crate::symbolic::{Generator, Set, Symbolic};
 

@@ -6,8 +6,8 @@
 use mpcal_eval::library::is_recursive_fold;
 use mpcal_eval::spec::{DefinitionId, LocalId, Term, TermKind};
 
-use super::scope::Scope;
 use super::Encoder;
+use super::scope::Scope;
 use crate::terms::reachable;
 
 impl<'p> Encoder<'p> {

@@ -9,7 +9,7 @@ use mpcal_eval::spec::Term;
 use super::actions::{Executor, Path};
 use super::scope::Scope;
 use super::{Check, Encoder, Strictness};
-use crate::smt::{term_count, Formula, Op};
+use crate::smt::{Formula, Op, term_count};
 use crate::symbolic::Symbolic;
 
 const HELP: &str = "write the action's guard instead";

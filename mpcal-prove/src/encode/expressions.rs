@@ -2,8 +2,8 @@
 
 use mpcal_eval::spec::{Dialect, Term, TermKind, Update};
 
-use super::scope::Scope;
 use super::Encoder;
+use super::scope::Scope;
 use crate::smt::{Formula, Sort};
 use crate::symbolic::{Part, Symbolic};
 

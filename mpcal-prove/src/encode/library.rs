@@ -4,8 +4,8 @@ use std::rc::Rc;
 
 use mpcal_eval::spec::{Builtin, Term};
 
-use super::scope::{Binding, Scope};
 use super::Encoder;
+use super::scope::{Binding, Scope};
 use crate::smt::{Formula, Sort};
 use crate::symbolic::{Sequence, Symbolic};
 

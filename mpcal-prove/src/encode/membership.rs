@@ -4,8 +4,8 @@ use std::rc::Rc;
 
 use mpcal_eval::spec::{Builtin, Term, TermKind};
 
-use super::scope::Scope;
 use super::Encoder;
+use super::scope::Scope;
 use crate::smt::Formula;
 use crate::symbolic::{Set, Symbolic};
 

@@ -5,8 +5,8 @@ use std::rc::Rc;
 
 use mpcal_eval::spec::{Builtin, Term};
 
-use super::scope::Scope;
 use super::Encoder;
+use super::scope::Scope;
 use crate::smt::{Formula, Sort};
 use crate::symbolic::{Set, Symbolic};
 

@@ -19,11 +19,11 @@ use foldhash::HashMap;
 use mpcal_eval::spec::Definition;
 
 use self::calls::{Callee, Traits};
-pub(crate) use self::contract::may_have_contracts;
 use self::contract::Contract;
+pub(crate) use self::contract::may_have_contracts;
 use super::{Check, Encoder, Failure};
-use crate::smt::recursion::{bundle, precedes, Order, Rule};
 use crate::smt::Formula;
+use crate::smt::recursion::{Order, Rule, bundle, precedes};
 use crate::symbolic::{Context, Origin, Shape, Symbolic};
 
 /// The number of drafts within which the shapes must become stable.

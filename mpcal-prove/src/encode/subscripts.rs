@@ -2,8 +2,8 @@
 
 use mpcal_eval::spec::{Builtin, Term, TermKind};
 
-use super::scope::Scope;
 use super::Encoder;
+use super::scope::Scope;
 use crate::smt::{Formula, Sort};
 
 impl<'p> Encoder<'p> {

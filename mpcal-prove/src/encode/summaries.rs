@@ -6,9 +6,9 @@ use std::rc::Rc;
 
 use mpcal_eval::spec::DefinitionId;
 
-use super::scope::{Binding, Scope};
 use super::Encoder;
-use crate::smt::{term_count, Formula, Sort};
+use super::scope::{Binding, Scope};
+use crate::smt::{Formula, Sort, term_count};
 use crate::symbolic::{Origin, Shape, Symbolic, Unsupported};
 
 const HELP: &str = "state it with quantifiers, `CHOOSE` or `Cardinality`";

@@ -10,11 +10,11 @@ use std::sync::Arc;
 use foldhash::HashMap;
 use mpcal_eval::spec::{Behaviour, Builtin, Location, Term, TermKind};
 
+use super::Encoder;
 use super::actions::{Executor, Failure, Path};
 use super::scope::Scope;
-use super::Encoder;
 use crate::problem::{Problem, Property};
-use crate::smt::{clauses, Formula};
+use crate::smt::{Formula, clauses};
 use crate::symbolic::{Context, Kind, Origin, Shape, Symbolic, Unsupported};
 use crate::terms::reachable;
 
@@ -317,10 +317,10 @@ impl<'p> Encoder<'p> {
                     Location::default(),
                     "the configuration names no specification",
                     HELP,
-                ))
+                ));
             }
             Some(Behaviour::InitAndNext(init, next)) => {
-                return Ok([init, next].map(|formula| vec![(&formula.term, Scope::default())]))
+                return Ok([init, next].map(|formula| vec![(&formula.term, Scope::default())]));
             }
             Some(Behaviour::Specification(whole)) => &whole.term,
         };

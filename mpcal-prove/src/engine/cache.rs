@@ -12,7 +12,7 @@ use std::path::PathBuf;
 
 use foldhash::HashSet;
 
-use crate::smt::{digest, Formula};
+use crate::smt::{Formula, digest};
 
 /// The revision of the axioms. A fix to one must increase it, which discards the proofs that may have used it.
 const REVISION: u32 = 1;

@@ -8,7 +8,7 @@ use mpcal_eval::spec::Location;
 
 use super::obligations::{Conjunct, Encoding, Obligation};
 use crate::smt::instantiation::{Instance, Premise, Task};
-use crate::smt::{clauses, Formula};
+use crate::smt::{Formula, clauses};
 
 /// The number of earlier proofs whose instances a search starts with.
 const MAX_REPLAYED: usize = 3;

@@ -12,13 +12,13 @@ use self::session::{Outcome, Session};
 use super::obligations::Obligation;
 use super::observation::{Assignment, Observer};
 use super::portfolio::Portfolio;
-use super::schedule::{Schedule, PROBE};
+use super::schedule::{PROBE, Schedule};
 use super::{Engine, Settings, Summary, Witness};
 use crate::encode::System;
 use crate::problem::Problem;
+use crate::smt::Formula;
 use crate::smt::cardinality::Strength;
 use crate::smt::print::Script;
-use crate::smt::Formula;
 use crate::solver::Solvers;
 
 /// The number of targets after which a session is cleared, because their formulas slow it down.

@@ -4,16 +4,16 @@
 //! a fixed order, which keeps the results reproducible.
 
 use std::cell::RefCell;
-use std::future::{poll_fn, Future};
+use std::future::{Future, poll_fn};
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
+use super::Engine;
 use super::cores::Cores;
 use super::obligations::Obligation;
-use super::Engine;
-use crate::smt::instantiation::{Instance, Library, Search, Task, Weights};
 use crate::smt::Formula;
-use crate::solver::{IncrementalSolver, Workload, CRASH, ELAPSED_FACTOR, TIME_LIMIT};
+use crate::smt::instantiation::{Instance, Library, Search, Task, Weights};
+use crate::solver::{CRASH, ELAPSED_FACTOR, IncrementalSolver, TIME_LIMIT, Workload};
 
 /// The work that takes about a second. A round counts once for each term of its query.
 const WORK_PER_SECOND: usize = 50_000;

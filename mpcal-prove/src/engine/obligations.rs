@@ -12,7 +12,7 @@ use mpcal_eval::spec::{Location, NamedTerm};
 use super::{Goal, Open, Settings};
 use crate::encode::{Claim, Failure, Path, System};
 use crate::problem::Problem;
-use crate::smt::{clauses, Formula, Symbol};
+use crate::smt::{Formula, Symbol, clauses};
 use crate::symbolic::{Symbolic, Unsupported};
 
 /// The number of checks in one obligation.

@@ -4,7 +4,7 @@
 use super::obligations::Obligation;
 use super::schedule::{self, Schedule};
 use super::witnesses::Searches;
-use super::{is_reported_enough, Engine, Open, Summary, Witness};
+use super::{Engine, Open, Summary, Witness, is_reported_enough};
 
 impl Engine<'_> {
     /// Tries `pending`, and reports those that stay open. Returns the first for which `confirm` accepts a witness.

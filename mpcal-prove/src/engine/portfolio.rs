@@ -1,14 +1,14 @@
 //! The execution of attempts, on several solvers at once.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
-use super::obligations::{Encoding, Obligation};
-use super::query::{query, Form};
 use super::Settings;
+use super::obligations::{Encoding, Obligation};
+use super::query::{Form, query};
 use crate::smt::Formula;
-use crate::solver::{Answer, Run, Solvers, Tactic, CRASH};
+use crate::solver::{Answer, CRASH, Run, Solvers, Tactic};
 
 /// Returns the hypotheses that the output of `get-unsat-core` lists, or `None` if that output is incomplete.
 fn core(output: &str, hypotheses: &[Formula]) -> Option<Vec<Formula>> {

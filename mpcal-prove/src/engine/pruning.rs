@@ -2,10 +2,10 @@
 
 use foldhash::{HashMap, HashSet};
 
+use super::Engine;
 use super::guided::Effort;
 use super::obligations::Obligation;
-use super::Engine;
-use crate::smt::{clauses, Formula};
+use crate::smt::{Formula, clauses};
 use crate::solver::TIME_LIMIT;
 
 impl Engine<'_> {

@@ -4,11 +4,11 @@
 //! whereas `sat` may be spurious.
 
 use super::obligations::{Encoding, Hypothesis, Obligation};
-use crate::smt::cardinality::directed::Occurrences;
 use crate::smt::cardinality::Strength;
+use crate::smt::cardinality::directed::Occurrences;
 use crate::smt::grounding::Grounder;
 use crate::smt::print::Script;
-use crate::smt::{clauses, Formula, Sort};
+use crate::smt::{Formula, Sort, clauses};
 
 /// The form of a query.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -8,7 +8,7 @@ use mpcal_values::Value;
 use super::obligations::Obligation;
 use super::query::Form;
 use super::schedule::{Attempt, Method};
-use super::witnesses::{Finding, BOUNDS};
+use super::witnesses::{BOUNDS, Finding};
 use super::{Engine, Witness};
 use crate::encode::System;
 use crate::problem::Problem;

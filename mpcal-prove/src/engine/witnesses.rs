@@ -9,7 +9,7 @@ use super::observation::{Assignment, Observer};
 use super::{Engine, Goal, Open, Witness};
 use crate::smt::cardinality::Strength;
 use crate::smt::print::Script;
-use crate::smt::{term_count, Formula, Sort};
+use crate::smt::{Formula, Sort, term_count};
 use crate::solver::{Answer, Tactic};
 
 /// The bounds of the encodings.
@@ -131,7 +131,7 @@ impl<'p> Engine<'p> {
                     Finding::Candidate(index, witness)
                         if confirm(&parts[index].open(), &witness) =>
                     {
-                        return Some(parts[index].open())
+                        return Some(parts[index].open());
                     }
                     Finding::Candidate(..) | Finding::Nothing => {}
                     Finding::TooLarge => return None,

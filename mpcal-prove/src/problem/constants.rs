@@ -6,19 +6,19 @@
 
 mod sentinels;
 
+use mpcal_compiler::SpecCompilation;
 use mpcal_compiler::diagnostic::Diagnostic;
 use mpcal_compiler::proof::AnnotatedType;
-use mpcal_compiler::SpecCompilation;
 use mpcal_eval::spec::{Behaviour, Builtin, DefinitionId, Spec, Term, TermKind};
 use mpcal_values::Value;
 
 use super::inference::Inference;
-use super::types::{list, Type};
-use super::{written_assumptions, Checked, Constant, Problem};
+use super::types::{Type, list};
+use super::{Checked, Constant, Problem, written_assumptions};
 use crate::evaluation::initial_state;
 use crate::terms::{
-    apply, behaviour, call, conjuncts, is_infinite, is_temporal, literal, named, reachable, span,
-    term, MAX_EXPANSIONS,
+    MAX_EXPANSIONS, apply, behaviour, call, conjuncts, is_infinite, is_temporal, literal, named,
+    reachable, span, term,
 };
 
 /// PlusCal's value of an uninitialized variable.

@@ -114,10 +114,12 @@ impl Extension {
                 ),
             ));
         }
-        let [base @ Term {
-            kind: TermKind::Call(id, _),
-            ..
-        }] = bases[..]
+        let [
+            base @ Term {
+                kind: TermKind::Call(id, _),
+                ..
+            },
+        ] = bases[..]
         else {
             let culprit = bases.last().unwrap_or(&formula);
             return Err(error(

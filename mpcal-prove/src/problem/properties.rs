@@ -9,7 +9,7 @@ use mpcal_values::Value;
 
 use self::conjuncts::Role;
 use super::Problem;
-use crate::terms::{apply, named, term, MAX_EXPANSIONS};
+use crate::terms::{MAX_EXPANSIONS, apply, named, term};
 
 /// The initial predicate or the action of a property. A refinement has one of each, under the same name.
 #[derive(Clone, Copy)]

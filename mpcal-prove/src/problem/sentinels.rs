@@ -13,7 +13,7 @@ use mpcal_values::Value;
 use super::constants::UNSET;
 use super::unbounded::{is_name_of, is_unbounded};
 use super::{Constant, Problem, Type};
-use crate::terms::{apply, call, children_mut, conjuncts, named, reachable, span, MAX_EXPANSIONS};
+use crate::terms::{MAX_EXPANSIONS, apply, call, children_mut, conjuncts, named, reachable, span};
 
 /// A `CHOOSE` that has been replaced by a constant.
 pub(super) struct Sentinel {

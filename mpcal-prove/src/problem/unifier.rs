@@ -8,7 +8,7 @@ use std::sync::Arc;
 use mpcal_compiler::proof::AnnotatedType;
 use mpcal_values::Value;
 
-use super::types::{record_fields, Type};
+use super::types::{Type, record_fields};
 
 /// The depth at which a type is cut off. A type may contain itself.
 const MAX_DEPTH: usize = 6;

@@ -17,7 +17,7 @@ use crate::engine::{Engine, Settings};
 use crate::evaluation;
 use crate::options::Options;
 use crate::problem::Problem;
-use crate::replay::{is_limitation, search, Instance, Refutation, SearchResult};
+use crate::replay::{Instance, Refutation, SearchResult, is_limitation, search};
 use crate::report::Error;
 use crate::solver::Solvers;
 use crate::terms::{apply, behaviour, init_and_next, named, reachable, span};
@@ -143,7 +143,7 @@ pub(super) fn check(
                 .clone_from(&configured.action_constraints);
             match search(&instance, &pinned, &options, options.search_time) {
                 SearchResult::Violation(found) => {
-                    return Ok(Some(refusal(&found.failure.to_string())))
+                    return Ok(Some(refusal(&found.failure.to_string())));
                 }
                 SearchResult::Exhausted if instance.is_exact => return Ok(None),
                 SearchResult::Exhausted | SearchResult::Inconclusive => {}

@@ -133,7 +133,7 @@ impl<'s> Truncation<'s> {
                 return vec![slack; count];
             }
             TermKind::Builtin(B::Difference, _) | TermKind::Filter(..) if is_subset => {
-                return vec![slack, Slack::None]
+                return vec![slack, Slack::None];
             }
             TermKind::Builtin(B::FunctionSet, sides) => {
                 let entries = if is_subset { slack } else { Slack::None };

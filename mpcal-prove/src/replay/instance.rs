@@ -3,7 +3,7 @@
 use mpcal_eval::spec::{Builtin, NamedTerm, Spec, Term, TermKind};
 use mpcal_values::Value;
 
-use super::finite::{relevant_numbers, Slack, Truncation};
+use super::finite::{Slack, Truncation, relevant_numbers};
 use crate::engine::Witness;
 use crate::problem::Problem;
 use crate::terms::{apply, behaviour, init_and_next, literal, reachable, term};
@@ -190,7 +190,7 @@ fn enlarge(name: &str, value: &Value, amount: i64) -> Option<Value> {
             Value::Model(_) => Value::Model(fresh.into()),
             Value::Int(number) => Value::Int(number.checked_add(offset)?),
             Value::Bool(_) | Value::Str(_) | Value::Set(_) | Value::Seq(_) | Value::Function(_) => {
-                return None
+                return None;
             }
         });
     }

@@ -7,7 +7,7 @@ use mpcal_check::{
 };
 use mpcal_compiler::SpecCompilation;
 
-use super::{is_limitation, Instance};
+use super::{Instance, is_limitation};
 use crate::evaluation::MEMORY_BYTES;
 use crate::options::Options;
 use crate::report::Counterexample;

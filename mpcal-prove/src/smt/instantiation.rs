@@ -25,8 +25,8 @@ pub(crate) use self::library::Library;
 pub(crate) use self::matching::Weights;
 use self::matching::{Candidate, Coverage, Selection, Source};
 use self::model::{Generation, Model};
-use super::theory::Theory;
 use super::Formula;
+use super::theory::Theory;
 
 /// The highest penalty of the facts that are matched in every round.
 const MAX_LIKELY: u32 = 1;

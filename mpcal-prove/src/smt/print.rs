@@ -331,7 +331,7 @@ pub(super) fn interpreted(op: &Op, operands: &[String]) -> Option<String> {
         Op::Apply(_) | Op::ForAll => return None,
         Op::Bool(value) => return Some(value.to_string()),
         Op::Sum(factors, constant) => {
-            return Some(sum(factors, operands.iter().cloned(), *constant))
+            return Some(sum(factors, operands.iter().cloned(), *constant));
         }
         Op::Not => "not",
         Op::And => "and",

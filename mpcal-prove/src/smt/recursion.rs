@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use foldhash::{HashMap, HashSet};
 
-use super::{clauses, Formula, Op, Range, Sort, Symbol};
+use super::{Formula, Op, Range, Sort, Symbol, clauses};
 
 /// The number of times that a call is unfolded.
 const FUEL: usize = 2;

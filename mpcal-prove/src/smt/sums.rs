@@ -1,6 +1,6 @@
 //! Facts about finite sums. They relate two sums that differ in at most two summands, or of which one dominates.
 
-use super::{clauses, Formula, Sort};
+use super::{Formula, Sort, clauses};
 
 /// The largest number of sums that are compared pairwise.
 const MAX_SUMS: usize = 8;

@@ -11,7 +11,7 @@ use foldhash::{HashMap, HashSet};
 use super::cardinality::{self, CountedSet, Strength};
 use super::recursion::{Rules, Unfolder};
 use super::sums::{self, Sum};
-use super::{counting, digest, grounding, Formula, Op, Range, Sort, Symbol};
+use super::{Formula, Op, Range, Sort, Symbol, counting, digest, grounding};
 
 /// The relation of a defined function to the tuples that satisfy its formula.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -7,7 +7,7 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::thread;
 use std::time::Instant;
 
-use super::{limited, Solvers, StallTimer, POLL_INTERVAL};
+use super::{POLL_INTERVAL, Solvers, StallTimer, limited};
 use crate::smt::print::NATURAL;
 
 /// The line that ends each reply.

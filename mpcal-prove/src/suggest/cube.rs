@@ -2,9 +2,9 @@
 
 use mpcal_eval::spec::Builtin;
 
-use super::expression::{numbering, Expression, Local};
+use super::expression::{Expression, Local, numbering};
 use super::table::{Bits, Literal, Table};
-use super::vocabulary::{Vocabulary, MAX_ELEMENTS};
+use super::vocabulary::{MAX_ELEMENTS, Vocabulary};
 
 /// The largest number of variables in a lemma.
 pub(super) const MAX_LOCALS: usize = 5;

@@ -279,7 +279,7 @@ impl<'s> Scope<'s> {
             Expression::Literal(value) => return Some(Cow::Borrowed(value)),
             Expression::Constant(id) => return self.state.constants.get(id).map(Cow::Borrowed),
             Expression::Variable(index) => {
-                return self.state.variables.get(*index).map(Cow::Borrowed)
+                return self.state.variables.get(*index).map(Cow::Borrowed);
             }
             Expression::Local(local) => {
                 let (_, value) = self.locals.iter().rfind(|(bound, _)| bound == local)?;

@@ -8,8 +8,8 @@ use mpcal_values::Value;
 use super::expression::{Expression, Operator};
 use super::samples::formulas;
 use super::text::is_printable;
-use super::vocabulary::{Part, Vocabulary, COMPLEX, NO_SORT};
-use crate::terms::{call, MAX_EXPANSIONS};
+use super::vocabulary::{COMPLEX, NO_SORT, Part, Vocabulary};
+use crate::terms::{MAX_EXPANSIONS, call};
 
 /// The largest number of parts in an expression.
 const MAX_SIZE: usize = 40;

@@ -17,7 +17,7 @@ use super::cube::Cube;
 use super::expression::{Constants, Expression, State};
 use super::separation::separate;
 use super::table::{Literal, Table};
-use super::{samples, Obstacle};
+use super::{Obstacle, samples};
 use crate::engine::explorer::{Explorer, Query, Reply, Target};
 use crate::engine::{Engine, Settings, Witness};
 use crate::problem::Problem;
@@ -193,7 +193,7 @@ impl Search<'_> {
                 return self
                     .exclude(&witness, &relevant)
                     .is_none()
-                    .then_some(witness)
+                    .then_some(witness);
             }
             Reply::Unknown => {
                 self.undecided.insert(target);

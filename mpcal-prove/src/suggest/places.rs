@@ -7,10 +7,10 @@ use std::collections::BTreeSet;
 use mpcal_eval::spec::Builtin as B;
 use mpcal_values::Value;
 
-use super::expression::{elements, entry, keys, Expression, Local, Operator, State};
+use super::expression::{Expression, Local, Operator, State, elements, entry, keys};
 use super::guards::Excerpts;
 use super::vocabulary::{
-    holes, Costs, Part, Sort, Vocabulary, COMPLEX, MAX_HOLES, NO_SORT, PROHIBITIVE, SIMPLE,
+    COMPLEX, Costs, MAX_HOLES, NO_SORT, PROHIBITIVE, Part, SIMPLE, Sort, Vocabulary, holes,
 };
 
 /// The largest number of values for which an integer is treated as an enumeration.

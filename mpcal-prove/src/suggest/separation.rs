@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::cube::{look_up, Assignment, Cube, MAX_LOCALS};
+use super::cube::{Assignment, Cube, MAX_LOCALS, look_up};
 use super::expression::{Local, State};
 use super::table::{Bits, Literal, Table};
 use super::vocabulary::SIMPLE;

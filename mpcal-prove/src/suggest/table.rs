@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 
 use mpcal_values::Value;
 
-use super::expression::{elements, Local, Scope, State};
-use super::vocabulary::{Sort, Vocabulary, MAX_ELEMENTS, PROHIBITIVE};
+use super::expression::{Local, Scope, State, elements};
+use super::vocabulary::{MAX_ELEMENTS, PROHIBITIVE, Sort, Vocabulary};
 
 /// A set of small numbers.
 #[derive(Clone, Default)]

@@ -194,7 +194,7 @@ impl<'s> Printer<'s> {
         let (text, precedence) = match expression {
             Expression::Literal(value) => return self.literal(value),
             Expression::Constant(id) => {
-                return self.spec.definitions[id.0 as usize].name.to_string()
+                return self.spec.definitions[id.0 as usize].name.to_string();
             }
             Expression::Variable(index) => return self.spec.variables[*index].to_string(),
             Expression::Local(local) => {
@@ -235,7 +235,10 @@ impl<'s> Printer<'s> {
 
         if let (
             Builtin::Implies,
-            [premise, conclusion @ Expression::Operation(Operator::Exists(_) | Operator::ForAll(_), _)],
+            [
+                premise,
+                conclusion @ Expression::Operation(Operator::Exists(_) | Operator::ForAll(_), _),
+            ],
         ) = (builtin, operands)
         {
             let premise = self.operand(premise, 2);

@@ -6,7 +6,7 @@ use mpcal_eval::spec::Builtin;
 use mpcal_values::Value;
 
 use super::expression::{
-    elements, numbering, Constants, Expression, Local, Operator, Scope, State,
+    Constants, Expression, Local, Operator, Scope, State, elements, numbering,
 };
 
 /// The number of elements of a sort that are considered in one state.

@@ -4,7 +4,7 @@ use super::{Context, Generator, Part, Set, Symbolic};
 use crate::smt::cardinality::CountedSet;
 use crate::smt::extremes::Maximization;
 use crate::smt::theory::Meaning;
-use crate::smt::{digest, Formula, Sort};
+use crate::smt::{Formula, Sort, digest};
 
 /// The largest constant set whose subsets are counted element by element.
 const MAX_COUNTED: i128 = 16;

@@ -2,7 +2,7 @@
 
 use super::value::Class;
 use super::{Case, Context, Part, Set, Symbolic};
-use crate::smt::{is_arena_full, Formula, Sort};
+use crate::smt::{Formula, Sort, is_arena_full};
 
 /// Returns `true` if TLC compares values of the two classes without an error.
 fn is_comparable(one: Class, other: Class) -> bool {

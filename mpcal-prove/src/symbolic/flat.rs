@@ -144,10 +144,10 @@ impl Context {
         let entries: Vec<(Symbolic, bool, &Shape)> = match (kind, &case.part) {
             (_, Part::Scalar(term)) => return (true.into(), vec![*term]),
             (Kind::Scalar(..) | Kind::Unset | Kind::Opaque(_), _) => {
-                return (true.into(), Vec::new())
+                return (true.into(), Vec::new());
             }
             (Kind::Set { .. } | Kind::Sequence { .. } | Kind::Function { .. }, _) => {
-                return self.handle(case, kind)
+                return self.handle(case, kind);
             }
             (Kind::Tuple(items), _) => (1..)
                 .zip(items)

@@ -9,7 +9,7 @@ use std::rc::Rc;
 
 use super::value::Class;
 use super::{Case, Context, Part, Set, Symbolic, Unsupported};
-use crate::smt::{digest, Formula, Range, Sort};
+use crate::smt::{Formula, Range, Sort, digest};
 
 /// The smallest number of kinds in a [boxed](Kind::is_boxed) record.
 const MIN_BOXED: usize = 48;

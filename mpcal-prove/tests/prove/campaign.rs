@@ -5,7 +5,7 @@
 
 use std::env;
 
-use mpcal_test_support::{env_number, Campaign};
+use mpcal_test_support::{Campaign, env_number};
 
 pub(crate) fn is_nightly() -> bool {
     env::var_os("MPCAL_NIGHTLY").is_some()

@@ -10,7 +10,7 @@ use mpcal_test_support::RandomSource;
 
 use crate::campaign::campaign;
 use crate::harness::try_prove;
-use crate::oracle::{brief_options, Finding, Model};
+use crate::oracle::{Finding, Model, brief_options};
 
 const MODEL: &str = include_str!("commands/model.txt");
 const CONFIGURATION: &str = include_str!("commands/configuration.txt");

@@ -1,7 +1,7 @@
 //! Tests that ghost variables cannot restrict the behaviours.
 
-use mpcal_prove::prove;
 use mpcal_prove::Verdict::NotInductive;
+use mpcal_prove::prove;
 
 use crate::harness::{assert_contains, check, options, root, try_prove};
 

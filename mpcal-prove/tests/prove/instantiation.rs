@@ -87,7 +87,9 @@ fn a_path_that_has_resisted_pruning_stays_in_a_retry() {
     // `Inv` must not hold merely as a corollary of an equivalent lemma.
     let configuration = format!("{SPECIFICATION} Same");
     for (limit, result) in [(64, "obligations hold"), (63, "does not preserve Inv")] {
-        let body = format!("VARIABLE x\nInit == x = 0\nNext == {next}\nInv == x <= {limit}\nSame == x + x <= 2 * {limit} + 1");
+        let body = format!(
+            "VARIABLE x\nInit == x = 0\nNext == {next}\nInv == x <= {limit}\nSame == x + x <= 2 * {limit} + 1"
+        );
         for _ in 0..2 {
             let report = try_prove(&body, &configuration, &options).unwrap();
             assert_contains(&report.summary, result);

@@ -13,7 +13,7 @@ use mpcal_prove::{Options, Verdict};
 
 use crate::campaign::{campaign, first_seed};
 use crate::harness::root;
-use crate::oracle::{brief_options, Finding, Model};
+use crate::oracle::{Finding, Model, brief_options};
 
 /// Texts with their replacements.
 const REPLACEMENTS: &[(&str, &str)] = &[
@@ -215,15 +215,17 @@ fn refuted_mutants_get_counterexamples() {
     let mut originals = directories.iter().flat_map(|directory| models(directory));
 
     let mut subjects = VecDeque::new();
-    let mutants = std::iter::from_fn(|| loop {
-        let fresh = originals.find_map(|model| Subject::new(model, &options, &mut rng));
-        let Some(mut subject) = fresh.or_else(|| subjects.pop_front()) else {
-            println!("the specifications have no further mutant: add some with PROOF_CORPUS");
-            return None;
-        };
-        if let Some(mutant) = subject.next_mutant() {
-            subjects.push_back(subject);
-            return Some(mutant);
+    let mutants = std::iter::from_fn(|| {
+        loop {
+            let fresh = originals.find_map(|model| Subject::new(model, &options, &mut rng));
+            let Some(mut subject) = fresh.or_else(|| subjects.pop_front()) else {
+                println!("the specifications have no further mutant: add some with PROOF_CORPUS");
+                return None;
+            };
+            if let Some(mutant) = subject.next_mutant() {
+                subjects.push_back(subject);
+                return Some(mutant);
+            }
         }
     });
 

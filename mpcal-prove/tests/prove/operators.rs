@@ -17,7 +17,7 @@ use mpcal_prove::Verdict;
 use mpcal_values::Value;
 
 use crate::campaign::is_nightly;
-use crate::oracle::{brief_options, Model};
+use crate::oracle::{Model, brief_options};
 
 /// A name with its values.
 type Operand = (&'static str, &'static [&'static str]);

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use mpcal_check::{Limits, SearchOptions, Specification, SpecificationOptions, Verdict};
 use mpcal_compiler::{Source, SpecCompilation, SpecOptions};
-use mpcal_prove::{prove_compilation, Error, Options, Report};
+use mpcal_prove::{Error, Options, Report, prove_compilation};
 
 /// The number of states after which a search ends.
 const MAX_STATES: u64 = 3_000;

@@ -10,7 +10,7 @@ use mpcal_test_support::{Generator, RandomSource};
 
 use self::grammar::{GRAMMAR, PRELUDE, TYPES};
 use crate::campaign::campaign;
-use crate::oracle::{brief_options, Finding, Model};
+use crate::oracle::{Finding, Model, brief_options};
 
 /// The constants with which the checker runs.
 const INSTANCES: [&str; 4] = [

@@ -2,7 +2,7 @@
 
 use mpcal_prove::{Options, Verdict};
 
-use crate::oracle::{brief_options, Model};
+use crate::oracle::{Model, brief_options};
 
 #[track_caller]
 fn refuted(body: &str, entries: &str) -> Model {

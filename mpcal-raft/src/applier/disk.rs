@@ -10,15 +10,15 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Display;
 use std::io;
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use mpcal_runtime::value::Seq;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::backend::{Backend, ExportJob, SaveJob, SaveOutcome};
-use super::interpreter::{catch_panic, execute, Interpreter};
+use super::interpreter::{Interpreter, catch_panic, execute};
 use crate::audit::Audit;
 use crate::codec::{self, EncodedOutput};
 use crate::digest::Digest;
@@ -80,7 +80,9 @@ impl<D: DiskStateMachine> DiskBackend<D> {
         let last_index = records.last_key_value().map_or(0, |(last, _)| *last);
 
         if last_index < index {
-            let problem = format!("was rolled back or deleted: it ends at log entry {last_index}, but had synced entry {index} (check its path first)");
+            let problem = format!(
+                "was rolled back or deleted: it ends at log entry {last_index}, but had synced entry {index} (check its path first)"
+            );
             return Err(data_loss(group, &problem));
         }
         if index == 0 && last_index > 0 && group.storage.identity.load().server == NOBODY {

@@ -1,12 +1,12 @@
 //! The meaning of log entries: which of their commands take effect, and what the ledger and the audit keep of them.
 
-use std::panic::{catch_unwind, AssertUnwindSafe};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::Duration;
 
 use mpcal_runtime::host;
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_bytes::Bytes;
 
 use crate::audit::Audit;

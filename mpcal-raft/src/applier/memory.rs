@@ -12,7 +12,7 @@ use std::sync::Arc;
 use mpcal_runtime::value::Seq;
 
 use super::backend::{Backend, SaveJob, SaveOutcome};
-use super::interpreter::{execute, Interpreter};
+use super::interpreter::{Interpreter, execute};
 use crate::codec::{self, Encoded, Encoding, Fingerprint};
 use crate::digest::Digest;
 use crate::error::{Error, Result};

@@ -85,8 +85,8 @@ impl<'g> Updates<'g> {
 mod tests {
     use std::sync::Arc;
 
-    use mpcal_runtime::resource::{output, Output};
-    use mpcal_runtime::{atomically, MappingMacro};
+    use mpcal_runtime::resource::{Output, output};
+    use mpcal_runtime::{MappingMacro, atomically};
     use tempfile::TempDir;
 
     use super::*;

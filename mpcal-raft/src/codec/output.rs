@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use smallvec::SmallVec;
 
-use super::{decode, encode_checked_into, Encoded, RESERVED};
+use super::{Encoded, RESERVED, decode, encode_checked_into};
 use crate::error::Error;
 
 /// The start of the text that replaces an output which cannot be encoded.

@@ -9,7 +9,7 @@ use mpcal_runtime::value::Str;
 
 use super::Group;
 use crate::error::{Error, Result};
-use crate::model::{Configuration, Message, DISMISSED, LOST_COMMIT, OLD_COPY, OTHER_DISK};
+use crate::model::{Configuration, DISMISSED, LOST_COMMIT, Message, OLD_COPY, OTHER_DISK};
 use crate::parts::applied_file::{self, AppliedWriter, EntryId};
 use crate::parts::evidence::{EvidenceFile, Subject};
 use crate::parts::founding::Founding;

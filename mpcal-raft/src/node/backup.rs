@@ -16,7 +16,7 @@ use crate::disk_state_machine::DiskStateMachine;
 use crate::error::{Error, Result};
 use crate::group::Group;
 use crate::model::Machine;
-use crate::snapshots::{open_verified_from, Header, Kind, SnapshotFiles, CHUNK_BYTES, SYNC_BYTES};
+use crate::snapshots::{CHUNK_BYTES, Header, Kind, SYNC_BYTES, SnapshotFiles, open_verified_from};
 use crate::state_machine::StateMachine;
 use crate::storage::random_id;
 

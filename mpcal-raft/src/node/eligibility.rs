@@ -46,13 +46,17 @@ impl<S> Replica<S> {
         let agreed = versions.agreed().unwrap_or(0);
 
         match profile {
-            Some(Profile::OldRelease) if versions.agreed_format() > 0 => Err(Error::Invalid(format!(
-                "node {id} runs mpcal-raft 0.1.3, but the group has been upgraded: upgrade or remove that learner"
-            ))),
-            Some(Profile::Running { announcement, .. }) if announcement.version < agreed => Err(Error::Invalid(format!(
-                "node {id} has `VERSION` {}, but the group uses {agreed}: upgrade or remove that learner",
-                announcement.version
-            ))),
+            Some(Profile::OldRelease) if versions.agreed_format() > 0 => {
+                Err(Error::Invalid(format!(
+                    "node {id} runs mpcal-raft 0.1.3, but the group has been upgraded: upgrade or remove that learner"
+                )))
+            }
+            Some(Profile::Running { announcement, .. }) if announcement.version < agreed => {
+                Err(Error::Invalid(format!(
+                    "node {id} has `VERSION` {}, but the group uses {agreed}: upgrade or remove that learner",
+                    announcement.version
+                )))
+            }
             Some(Profile::OldRelease | Profile::Running { .. }) => Ok(true),
             Some(Profile::NotRunning | Profile::Deleted) | None => Ok(false),
         }

@@ -10,10 +10,10 @@ use mpcal_runtime::host;
 use mpcal_runtime::resource::InputSender;
 use tokio::task::JoinSet;
 
-use super::{check_name, Node, RunningNode};
+use super::{Node, RunningNode, check_name};
 use crate::error::{Error, Result};
 use crate::group::Group;
-use crate::model::{self, Order, MOVE_LEADER, NOBODY};
+use crate::model::{self, MOVE_LEADER, NOBODY, Order};
 use crate::parts::handover;
 use crate::parts::roll_call::RollCall;
 use crate::storage::{self, Storage};

@@ -14,7 +14,7 @@ use crate::config::{parse_address, server_id};
 use crate::control::DEMOTE;
 use crate::error::{Error, Result};
 use crate::ledger::{Member, Membership, Notice};
-use crate::model::{Message, Order, ADD_LEARNER, MOVE_LEADER, PROMOTE, REMOVE};
+use crate::model::{ADD_LEARNER, MOVE_LEADER, Message, Order, PROMOTE, REMOVE};
 use crate::parts::roll_call::{self, RollCall};
 use crate::versions::Role;
 

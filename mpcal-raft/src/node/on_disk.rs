@@ -1,6 +1,6 @@
 //! The calls that open a [`DiskStateMachine`], which take its context.
 
-use super::{Node, Replica, DEFAULT_GROUP};
+use super::{DEFAULT_GROUP, Node, Replica};
 use crate::applier::DiskBackend;
 use crate::config::Config;
 use crate::disk_state_machine::{DiskStateMachine, OnDisk};

@@ -13,8 +13,7 @@ use crate::group::Group;
 use crate::parts::inspection::{self, GroupState, Inspector};
 use crate::transport::Transport;
 
-const QUORUM_ADVICE: &str =
-    "check that a majority of the voters runs the group, and that they and this node reach each other";
+const QUORUM_ADVICE: &str = "check that a majority of the voters runs the group, and that they and this node reach each other";
 
 /// The number of failed replicas that are reported. A failed disk stops all of them.
 const MAX_FAILURES: usize = 5;

@@ -8,7 +8,7 @@ use crate::applier::{Applier, Backend, MemoryBackend};
 use crate::config::Config;
 use crate::error::{Error, Result};
 use crate::group::Group;
-use crate::model::{self, Entry, Machine, Snapshot, NOBODY};
+use crate::model::{self, Entry, Machine, NOBODY, Snapshot};
 use crate::parts::recovery::SKIPPED_TERMS;
 use crate::state_machine::StateMachine;
 use crate::storage::{self, Storage};

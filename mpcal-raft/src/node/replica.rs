@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use mpcal_runtime::resource::InputSender;
 
-use super::{Node, DEFAULT_GROUP};
+use super::{DEFAULT_GROUP, Node};
 use crate::codec;
 use crate::config::Config;
 use crate::error::{Error, Result};

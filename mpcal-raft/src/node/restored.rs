@@ -2,7 +2,7 @@
 
 use mpcal_runtime::resource::Durable;
 use mpcal_runtime::value::{Set, Str};
-use mpcal_runtime::{atomically, MappingMacro};
+use mpcal_runtime::{MappingMacro, atomically};
 
 use super::{Node, RunningNode};
 use crate::error::{Error, Result};

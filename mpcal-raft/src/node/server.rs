@@ -4,20 +4,20 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 
 use mpcal_runtime::health::DropCause;
-use mpcal_runtime::resource::{input, output, Dummy, InputSender, OutputReceiver};
+use mpcal_runtime::resource::{Dummy, InputSender, OutputReceiver, input, output};
 use mpcal_runtime::value::{Function, Set, Str};
-use mpcal_runtime::{atomically, Driver, MappingMacro};
+use mpcal_runtime::{Driver, MappingMacro, atomically};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
-use super::{leadership, RunningNode, StartedGroup};
+use super::{RunningNode, StartedGroup, leadership};
 use crate::config::server_id;
 use crate::error::{Error, Result};
 use crate::group::{Group, Progress};
 use crate::ledger::Membership;
 use crate::model::{
-    Beginning, Configuration, Envelope, Machine, Message, Order, Server, ServerParameters,
-    ADD_LEARNER, DESCRIBE, NOBODY,
+    ADD_LEARNER, Beginning, Configuration, DESCRIBE, Envelope, Machine, Message, NOBODY, Order,
+    Server, ServerParameters,
 };
 use crate::parts::applied_file::EntryId;
 use crate::parts::compaction::GatedSnapshot;

@@ -226,7 +226,9 @@ impl Follower {
         let now = host::now();
         if self.warned_at.is_none_or(|at| now - at >= WARNING_INTERVAL) {
             self.warned_at = Some(now);
-            tracing::warn!("member {id:x} keeps falling behind: {reason}; check its network and disk, or write less");
+            tracing::warn!(
+                "member {id:x} keeps falling behind: {reason}; check its network and disk, or write less"
+            );
         }
     }
 }

@@ -5,15 +5,15 @@
 //! election once one of them has answered with committed data. It still follows a leader, and votes for a server with
 //! entries.
 
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use mpcal_runtime::host::{self, Address};
 use mpcal_runtime::value::Str;
 use tokio::task::JoinSet;
 
 use super::evidence::{EvidenceFile, Subject};
-use super::inquiry::{Inquiries, Occupant, ANSWER_TIME};
+use super::inquiry::{ANSWER_TIME, Inquiries, Occupant};
 
 /// The subject of a veto, which holds for as long as the directory has no entries.
 const EMPTY: Subject = Subject { disk: 0, last: 0 };

@@ -61,7 +61,7 @@ mod tests {
     use std::pin::pin;
 
     use super::*;
-    use crate::parts::roll_call::tests::{roll_call, TICK};
+    use crate::parts::roll_call::tests::{TICK, roll_call};
 
     #[tokio::test(start_paused = true)]
     async fn a_follower_and_the_only_voter_have_nothing_to_hand_over() {

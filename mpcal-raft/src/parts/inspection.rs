@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpcal_runtime::health::{
-    LinkStatus, OutboxStatus, Problem, ProblemKind, ProblemLog, INSPECTION_INTERVAL,
+    INSPECTION_INTERVAL, LinkStatus, OutboxStatus, Problem, ProblemKind, ProblemLog,
 };
 use mpcal_runtime::host;
 use mpcal_runtime::resource::Peers;

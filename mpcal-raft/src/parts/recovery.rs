@@ -56,7 +56,7 @@ macro_rules! define_new_cluster {
                 machine: $model::Machine,
             ) -> ::mpcal_runtime::StepResult<()> {
                 use ::mpcal_runtime::value::Function;
-                use ::mpcal_runtime::{atomically, MappingMacro};
+                use ::mpcal_runtime::{MappingMacro, atomically};
 
                 let snapshot = $model::Snapshot {
                     index: self.configuration.index,

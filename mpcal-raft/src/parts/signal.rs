@@ -6,9 +6,9 @@
 use std::pin::pin;
 use std::sync::Arc;
 
+use tokio::sync::Notify;
 use tokio::sync::watch::error::RecvError;
 use tokio::sync::watch::{self, Ref};
-use tokio::sync::Notify;
 
 /// Creates a channel that holds `value`.
 pub fn channel<T>(value: T) -> (Sender<T>, Receiver<T>) {

@@ -14,7 +14,7 @@ use std::io;
 use mpcal_runtime::health::DropCause;
 use mpcal_runtime::resource::Durable;
 use mpcal_runtime::value::Function;
-use mpcal_runtime::{host, Durability, MappingMacro, Section, StepResult};
+use mpcal_runtime::{Durability, MappingMacro, Section, StepResult, host};
 use smallvec::SmallVec;
 
 use super::forbidden;

@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::codec::Encoded;
 use crate::StateMachine;
+use crate::codec::Encoded;
 
 const MAX_BYTES: usize = 256 << 20;
 

@@ -16,7 +16,7 @@ use tokio::sync::watch;
 use super::backlog::{Backlog, Cursor, Fragment, Report};
 use super::releases::PeerReleases;
 use super::replacement::{ReplacementNotes, UNKNOWN_COUNT};
-use crate::{codec, Config, Error, Node, Replica};
+use crate::{Config, Error, Node, Replica, codec};
 
 /// The time for which a new read position waits for an append to travel with, and the pause after a refused append.
 const REPORT_DELAY: Duration = Duration::from_millis(100);
@@ -351,7 +351,10 @@ impl Relay {
         loop {
             match call().await {
                 Err(Error::TimedOut) => {
-                    tracing::warn!(log = self.name, "waiting for a majority of the replicas; one that has terminated and exited does not count")
+                    tracing::warn!(
+                        log = self.name,
+                        "waiting for a majority of the replicas; one that has terminated and exited does not count"
+                    )
                 }
                 outcome => return Ok(outcome?),
             }

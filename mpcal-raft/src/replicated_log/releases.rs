@@ -11,8 +11,8 @@ use tokio::time::Instant;
 
 use super::backlog::Backlog;
 use super::relay::WARNING_INTERVAL;
-use crate::probe::{self, Profile};
 use crate::Replica;
+use crate::probe::{self, Profile};
 
 /// The time limits of the attempts to probe one peer, in seconds.
 const ATTEMPT_SECONDS: [u64; 2] = [1, 2];
@@ -81,7 +81,7 @@ async fn release_of(replica: &Replica<Backlog>, node: i64) -> Option<Release> {
         match probe::ask(&transport, &replica.group.name, node, limit).await {
             Some(Profile::OldRelease) => return Some(Release::WithoutFragments),
             Some(Profile::Running { .. } | Profile::NotRunning | Profile::Deleted) => {
-                return Some(Release::WithFragments)
+                return Some(Release::WithFragments);
             }
             None => {}
         }

@@ -11,7 +11,7 @@ use mpcal_runtime::deploy::BoxError;
 use mpcal_runtime::resource::Durable;
 use mpcal_runtime::value::{Data, Function, Str};
 use mpcal_runtime::wal::Wal;
-use mpcal_runtime::{atomically, host, MappingMacro};
+use mpcal_runtime::{MappingMacro, atomically, host};
 
 use super::backlog::Backlog;
 use crate::{Error, Replica};

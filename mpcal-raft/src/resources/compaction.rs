@@ -9,9 +9,9 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use mpcal_runtime::resource::{output, Output, Shared};
+use mpcal_runtime::resource::{Output, Shared, output};
 use mpcal_runtime::value::Seq;
-use mpcal_runtime::{atomically, host, Abort, Durability, MappingMacro, Section, StepResult};
+use mpcal_runtime::{Abort, Durability, MappingMacro, Section, StepResult, atomically, host};
 
 use crate::error::{Error, Result};
 use crate::group::Group;

@@ -3,10 +3,10 @@
 //! Each message carries the total size of the entries queued up to it. The server publishes that offset when it reads
 //! the message, so a read that is rolled back and repeated counts only once.
 
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 
-use mpcal_runtime::resource::{input, Input, InputSender};
+use mpcal_runtime::resource::{Input, InputSender, input};
 use mpcal_runtime::{MappingMacro, Section, StepResult};
 use parking_lot::Mutex;
 

@@ -1,12 +1,12 @@
 //! The facts about a group's snapshots that its tasks share, and the requests to the task that writes them.
 
-use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
 use mpcal_runtime::host::{self, DiskFile};
 use parking_lot::Mutex;
-use tokio::sync::{oneshot, Notify};
+use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 
 use super::Header;

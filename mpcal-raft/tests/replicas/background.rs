@@ -10,7 +10,7 @@ use mpcal_sim::simulation::{Faults, Simulation};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use tokio::task::{JoinSet, LocalSet};
 
-use crate::cluster::{append, assert_fails, length, stop, stopped, Cluster, Journal, LIMIT};
+use crate::cluster::{Cluster, Journal, LIMIT, append, assert_fails, length, stop, stopped};
 
 /// The size of a state for whose snapshot commands do not wait.
 const LARGE: usize = 300_000;
@@ -264,11 +264,13 @@ async fn a_rebuild_finds_random_outputs_on_a_single_node() {
     replica.propose("x".repeat(LARGE)).await.unwrap();
 
     replica.snapshot().await.unwrap();
-    assert!(replica
-        .status()
-        .divergence
-        .unwrap()
-        .contains("applied them again"));
+    assert!(
+        replica
+            .status()
+            .divergence
+            .unwrap()
+            .contains("applied them again")
+    );
 }
 
 #[tokio::test]
@@ -288,11 +290,12 @@ async fn large_states_are_compared_at_their_snapshots() {
         one.propose(String::new()).await.unwrap();
     }
     assert_fails(stopped(&odd).await, "than the voters [1]");
-    assert!(odd
-        .status()
-        .divergence
-        .unwrap()
-        .contains("different states"));
+    assert!(
+        odd.status()
+            .divergence
+            .unwrap()
+            .contains("different states")
+    );
 }
 
 /// Runs one of three founders. Node 3 starts so late that it needs a snapshot, and cannot decide the others' dispute.
@@ -314,11 +317,13 @@ async fn dispute<const STEP: u64>(id: u64, stage: &AtomicUsize) -> Result<(), Er
         while replica.status().snapshot_error.is_none() {
             host::sleep(pause).await;
         }
-        assert!(replica
-            .status()
-            .snapshot_error
-            .unwrap()
-            .contains("sends no snapshot"));
+        assert!(
+            replica
+                .status()
+                .snapshot_error
+                .unwrap()
+                .contains("sends no snapshot")
+        );
         stage.fetch_add(1, SeqCst);
         replica
             .wait_for(|state| (state.1 == 22).then_some(()))

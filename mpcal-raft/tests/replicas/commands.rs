@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::task::JoinSet;
 
-use crate::cluster::{append, assert_fails, length, stop, Cluster, Journal};
+use crate::cluster::{Cluster, Journal, append, assert_fails, length, stop};
 
 /// The need behind <https://github.com/tikv/raft-rs/issues/402> and <https://github.com/databendlabs/openraft/issues/153>:
 /// writing to and reading from several servers, without implementing a transport or a store.

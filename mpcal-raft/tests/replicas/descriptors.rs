@@ -2,13 +2,13 @@
 
 use std::io;
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use mpcal_raft::Replica;
 use mpcal_runtime::host::{Accept, Boxed, Listener, Stream};
 
-use crate::cluster::{append, length, stop, Cluster, Journal};
+use crate::cluster::{Cluster, Journal, append, length, stop};
 
 /// `EMFILE` on Unix.
 const TOO_MANY_OPEN_FILES: i32 = 24;

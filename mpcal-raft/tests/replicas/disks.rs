@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use mpcal_raft::{Config, Error, Node, Replica};
 
-use crate::cluster::{append, assert_fails, length, stop, stopped, Cluster, Journal};
+use crate::cluster::{Cluster, Journal, append, assert_fails, length, stop, stopped};
 
 /// Copies the files of a data directory that has no snapshot.
 fn copy(from: &Path, to: &Path) {

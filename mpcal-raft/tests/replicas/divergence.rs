@@ -3,7 +3,7 @@
 use mpcal_raft::{Error, Node, Replica, StateMachine};
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::{assert_fails, stop, stopped, Cluster};
+use crate::cluster::{Cluster, assert_fails, stop, stopped};
 
 /// A counter whose step depends on the program. A command says whether the output reveals the count.
 #[derive(Default, Serialize, Deserialize)]

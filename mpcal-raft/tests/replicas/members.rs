@@ -2,7 +2,7 @@
 
 use mpcal_raft::{Config, Error, Replica};
 
-use crate::cluster::{append, assert_fails, length, stop, stopped, Cluster, Journal, LIMIT};
+use crate::cluster::{Cluster, Journal, LIMIT, append, assert_fails, length, stop, stopped};
 
 #[tokio::test]
 async fn a_single_node_grows_and_hands_over_a_snapshot_of_many_chunks() {

@@ -5,9 +5,9 @@ use std::path::Path;
 use mpcal_raft::{Config, Error, Node, Replica, Result};
 use mpcal_runtime::host::{self, Access};
 
-use crate::cluster::{append, assert_fails, length, stop, Journal};
+use crate::cluster::{Journal, append, assert_fails, length, stop};
 use crate::machine::simulate;
-use crate::operation::{address, ELECTION_TIMEOUT};
+use crate::operation::{ELECTION_TIMEOUT, address};
 
 /// The ports of the nodes 1, 2 and 3.
 type Ports = [u64; 3];

@@ -1,8 +1,8 @@
 //! The problems and the metrics that a node reports. All scenarios run on the simulator's clock.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use metrics::{Counter, Gauge, Histogram, Key, KeyName, Metadata, Recorder, SharedString, Unit};
@@ -10,7 +10,7 @@ use mpcal_raft::{Config, Error, Node, ProblemKind, Replica};
 use mpcal_runtime::host;
 use parking_lot::Mutex;
 
-use crate::cluster::{append, stop, Journal};
+use crate::cluster::{Journal, append, stop};
 use crate::machine::simulate;
 use crate::operation::{address, config, found, start};
 

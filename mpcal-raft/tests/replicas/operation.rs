@@ -1,14 +1,14 @@
 //! Refused changes, demotion, handover, and groups that stop, move away and return. All run on the simulator's clock.
 
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use mpcal_raft::{Config, Error, Node, Replica, Result};
 use mpcal_runtime::host;
 use mpcal_sim::simulation::{self, Faults};
 
-use crate::cluster::{append, assert_fails, length, stop, Journal};
+use crate::cluster::{Journal, append, assert_fails, length, stop};
 use crate::common_log::CommonLog;
 use crate::machine::{simulate, simulate_seeds};
 

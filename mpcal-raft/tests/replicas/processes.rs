@@ -7,7 +7,7 @@ use std::{env, fs};
 use mpcal_raft::{Config, Node, Replica};
 use mpcal_test_support::free_address;
 
-use crate::cluster::{append, length, Journal, LIMIT};
+use crate::cluster::{Journal, LIMIT, append, length};
 
 /// A node's process, which is killed when this value is dropped.
 struct Process(Child);

@@ -3,14 +3,14 @@
 use std::future::Future;
 
 use mpcal_raft::{Config, Error, Replica, Result, StateMachine};
+use mpcal_runtime::Identity;
 use mpcal_runtime::host::{self, Address, Channels};
 use mpcal_runtime::resource::{Delivery, MailboxConfig, Peers, Rpc};
-use mpcal_runtime::Identity;
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::{assert_fails, stop};
 use crate::machine::simulate;
-use crate::operation::{address, config, ELECTION_TIMEOUT};
+use crate::operation::{ELECTION_TIMEOUT, address, config};
 
 /// A register. Release 0.1.3 cannot read its value `Some(None)`.
 #[derive(Default, Serialize, Deserialize)]

@@ -5,7 +5,7 @@ use std::env;
 use std::path::Path;
 use std::process::Stdio;
 
-use mpcal_test_support::{command, Cluster, Releases};
+use mpcal_test_support::{Cluster, Releases, command};
 
 use crate::cluster::LIMIT;
 use crate::service;

@@ -8,7 +8,7 @@ use std::{env, fs};
 use mpcal_raft::Node;
 use tokio::task::JoinSet;
 
-use crate::cluster::{length, Cluster, Journal};
+use crate::cluster::{Cluster, Journal, length};
 
 /// The variable that marks the process in which this test runs alone.
 const IS_ALONE: &str = "MPCAL_RAFT_TEST_IS_ALONE";

@@ -1,7 +1,7 @@
 //! State machines under simulated faults. `MPCAL_SEED` sets the first seed, and `MPCAL_SIMULATIONS` their number.
 
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use mpcal_raft::simulation::check;

@@ -100,7 +100,7 @@ mod processes {
     use std::process::{Command, Stdio};
     use std::{env, fs};
 
-    use mpcal_test_support::{free_address, Process};
+    use mpcal_test_support::{Process, free_address};
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::{TcpListener, TcpStream};
 

@@ -3,8 +3,8 @@
 use std::fs;
 use std::io::{self, Read, Write};
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use mpcal_raft::{Batch, Config, DiskStateMachine, Error, Node, OnDisk, Replica, StoreResult};
@@ -12,7 +12,7 @@ use mpcal_runtime::host::{self, Access};
 use mpcal_sim::simulation::{self, Faults};
 use serde_bytes::ByteBuf;
 
-use crate::cluster::{assert_fails, stop, Cluster, Journal, LIMIT};
+use crate::cluster::{Cluster, Journal, LIMIT, assert_fails, stop};
 use crate::common_log::CommonLog;
 
 /// A list in one file. It is saved only when its length is even, so a crash can undo batches.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use mpcal_raft::{AcceptedCredentials, Config, Error, Replica, Secret, Tls};
 
-use crate::cluster::{append, length, Cluster, Journal};
+use crate::cluster::{Cluster, Journal, append, length};
 
 fn self_signed() -> Tls {
     let signed = rcgen::generate_simple_self_signed(["cluster".to_owned()]).unwrap();

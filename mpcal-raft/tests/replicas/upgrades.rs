@@ -6,7 +6,7 @@ use mpcal_raft::simulation::check_upgrade;
 use mpcal_raft::{Replica, StateMachine};
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::{assert_fails, stop, Cluster, LIMIT};
+use crate::cluster::{Cluster, LIMIT, assert_fails, stop};
 use crate::simulated::{Order, Stock};
 use crate::size;
 

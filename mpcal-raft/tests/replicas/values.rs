@@ -3,7 +3,7 @@
 use mpcal_raft::{Replica, StateMachine};
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::{assert_fails, stop, Cluster};
+use crate::cluster::{Cluster, assert_fails, stop};
 
 /// A limit, of which a small number of `Grams` reads back as `Pieces`.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]

@@ -3,7 +3,7 @@
 pub(crate) mod stored;
 
 use std::cell::Cell;
-use std::panic::{catch_unwind, AssertUnwindSafe};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use bytes::BufMut;
 use serde::de::{DeserializeOwned, DeserializeSeed};

@@ -1,7 +1,7 @@
 //! The reasons why a critical section does not commit: blocking, conflicts and fatal errors.
 
 use std::any::Any;
-use std::panic::{catch_unwind, AssertUnwindSafe};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use crate::value::EvalError;
 

@@ -87,19 +87,19 @@ pub fn non_blocking_with(
 impl NonBlocking {
     /// Queues whole lines.
     pub(crate) fn print(&self, text: &str) {
-        self.0 .0.push(text.as_bytes());
+        self.0.0.push(text.as_bytes());
     }
 
     /// Waits until the queued lines are written, but at most for `limit`.
     pub fn flush_within(&self, limit: Duration) {
-        let queue = &self.0 .0;
+        let queue = &self.0.0;
         queue.wait_until_written(&mut queue.state.lock(), limit);
     }
 }
 
 impl Write for NonBlocking {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
-        self.0 .0.push(line);
+        self.0.0.push(line);
         Ok(line.len())
     }
 

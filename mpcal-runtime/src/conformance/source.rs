@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::host::timeout;
 
-use super::{read_outcome, section, try_commit, Behaviour, ReadOutcome, Violation};
+use super::{Behaviour, ReadOutcome, Violation, read_outcome, section, try_commit};
 use crate::txn::mapping::MappingMacro;
 use crate::txn::section::Section;
 use crate::value::Data;

@@ -29,12 +29,12 @@ use tokio::sync::oneshot;
 
 use self::manifest::Manifest;
 pub(super) use self::restore::{check_restore_finished, take_restored_marker};
-pub(super) use self::source::{serve, LibraryFiles};
+pub(super) use self::source::{LibraryFiles, serve};
+use super::Deployment;
 use super::cluster::{AnyCluster, Cluster, NodeSpec};
 use super::definition::Definition;
-use super::error::{list, Error, Result};
+use super::error::{Error, Result, list};
 use super::wiring::Wiring;
-use super::Deployment;
 use crate::host::{self, Boxed};
 
 /// The number of bytes in one read, write or message.

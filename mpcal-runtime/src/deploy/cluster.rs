@@ -13,8 +13,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::choices::GivenValues;
-use super::error::{list, Error, Result};
-use super::model::{typed, AnyConstants};
+use super::error::{Error, Result, list};
+use super::model::{AnyConstants, typed};
 use crate::host::Address;
 use crate::resource::{FailureDetectorConfig, MailboxConfig};
 use crate::step_log::StepLog;

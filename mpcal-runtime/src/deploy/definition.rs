@@ -15,7 +15,7 @@ use super::node::NodeCore;
 use super::plan::{Fault, Plan};
 use super::wiring::{Bindings, Console, Launches, Mode, NodeWiring, Start};
 use crate::base::identity::Identity;
-use crate::host::{log_warning, Boxed};
+use crate::host::{Boxed, log_warning};
 
 /// A function that returns the definition of an embedded model, given the constants of the outer one.
 type Embedding = dyn Fn(&AnyConstants) -> Arc<Definition> + Send + Sync;

@@ -52,10 +52,16 @@ impl Definition {
 
 fn partners(inner: &Plan, outer: &Plan) -> Result<Vec<usize>> {
     let partner = |process: usize| {
-        outer.processes.iter().position(|other| other.id == inner.processes[process].id).ok_or_else(|| {
-            let process = inner.describe(process);
-            Error::new(format!("`{process}` has no node, because no process of the outer model has the same id"))
-        })
+        outer
+            .processes
+            .iter()
+            .position(|other| other.id == inner.processes[process].id)
+            .ok_or_else(|| {
+                let process = inner.describe(process);
+                Error::new(format!(
+                    "`{process}` has no node, because no process of the outer model has the same id"
+                ))
+            })
     };
     (0..inner.processes.len()).map(partner).collect()
 }
@@ -260,9 +266,9 @@ pub fn seam<const SEAM: u64, S: Data, H: Data, SayerConstants, HearerConstants, 
 ) -> (
     impl Fn(&BindContext<SayerConstants, I>) -> Result<Says<SEAM, S>, BoxError> + Send + Sync + 'static,
     impl Fn(&BindContext<HearerConstants, I>) -> Result<Hears<SEAM, S, H>, BoxError>
-        + Send
-        + Sync
-        + 'static,
+    + Send
+    + Sync
+    + 'static,
 )
 where
     SayerConstants: Any + Send + Sync,

@@ -21,22 +21,22 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fnv::FnvHasher;
-use futures_util::future::{join, join_all};
 use futures_util::FutureExt;
+use futures_util::future::{join, join_all};
 use tracing::Instrument;
 
 pub(super) use self::gatekeeper::Gatekeeper;
 pub(super) use self::late_log::{has_late_log, late_log_failure, open_log, settle_late_log};
 use self::lineage::{Lineage, Sighting};
-use self::protocol::{Refusal, CHANNEL};
+use self::protocol::{CHANNEL, Refusal};
 use self::table::{Records, Table};
-use self::verdict::{describe_loss, Verdict};
+use self::verdict::{Verdict, describe_loss};
 pub(super) use self::volumes::{check_owner, mark_identity};
 use super::cluster::{LostData, NodeSpec};
 use super::error::{Error, Result};
 use super::membership::Disks;
 use super::node::NodeCore;
-use crate::host::{self, log_warning, Boxed, Channels};
+use crate::host::{self, Boxed, Channels, log_warning};
 use crate::resource::Control;
 use crate::value::Value;
 use crate::wal::Wal;

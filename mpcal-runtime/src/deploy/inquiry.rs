@@ -30,11 +30,9 @@ const REQUEST_TIME: Duration = Duration::from_secs(5);
 const TRIAL_TIME: Duration = Duration::from_secs(1);
 
 /// The result of a trial handshake that the peer has ended without a reason.
-const CLOSED: &str =
-    "the peer closed the connection during the handshake: its log says why, unless it runs release 0.1.4";
+const CLOSED: &str = "the peer closed the connection during the handshake: its log says why, unless it runs release 0.1.4";
 
-pub(super) const VARIABLES_REFUSED: &str =
-    "variables are users' data: to serve them, set `expose_variables = true` in the node's cluster file";
+pub(super) const VARIABLES_REFUSED: &str = "variables are users' data: to serve them, set `expose_variables = true` in the node's cluster file";
 
 /// Starts to answer inquiries. A simulation gets no extra task, so that its seeds keep their meaning.
 pub(super) fn serve(core: &Arc<NodeCore>) -> Result<()> {

@@ -29,7 +29,7 @@
 mod contents;
 mod reader;
 
-use serde::{de, Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use self::reader::Reader;
 use super::error::{Error, Result};

@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use super::Task;
 use super::backup::LibraryFiles;
 use super::cluster::ResourceSettings;
 use super::error::{BoxError, Error, Result};
 use super::node::{NodeCore, Target};
-use super::Task;
 use crate::host::{Address, Channels};
 use crate::resource::MailboxConfig;
 use crate::txn::mapping::MappingMacro;

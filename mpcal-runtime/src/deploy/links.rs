@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::cluster::ResourceSettings;
-use super::error::{list, Error, Result};
+use super::error::{Error, Result, list};
 use super::membership::Directory;
 use super::node::NodeCore;
 use crate::host::{Address, Boxed};

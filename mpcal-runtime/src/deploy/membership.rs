@@ -28,7 +28,7 @@ use std::sync::Arc;
 
 pub(super) use self::directory::Directory;
 pub use self::discovery::Member;
-pub(super) use self::discovery::{constant_values, ConstantTable, ConstantValues};
+pub(super) use self::discovery::{ConstantTable, ConstantValues, constant_values};
 pub(super) use self::disks::Disks;
 use self::protocol::{Description, Entry, Terms};
 pub(super) use self::registration::reconnection_limit;

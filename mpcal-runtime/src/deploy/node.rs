@@ -1,19 +1,19 @@
 //! Handles to a started node and to its processes, and the resources that the processes of a node share.
 
-use std::any::{type_name, Any};
+use std::any::{Any, type_name};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
-use std::sync::atomic::AtomicBool;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
 
 use super::cluster::{AnyCluster, NodeSpec, ResourceSettings};
-use super::error::{list, BoxError, Error, Result};
+use super::error::{BoxError, Error, Result, list};
 use super::exits;
 use super::health::Health;
 use super::identity::{self, Gatekeeper};

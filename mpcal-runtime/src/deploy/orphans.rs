@@ -4,7 +4,7 @@
 //! cannot tell that from state that the model no longer has, so the operator lists the latter in `discard`.
 
 use super::cluster::Settings;
-use super::error::{list, Error, Result};
+use super::error::{Error, Result, list};
 use super::node::NodeCore;
 use super::replication::SET_PREFIX;
 use crate::base::shard_name;

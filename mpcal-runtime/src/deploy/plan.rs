@@ -8,16 +8,16 @@ use std::net::{Ipv4Addr, SocketAddr};
 
 use super::aliasing::Alias;
 use super::choices::Choices;
-use super::cluster::{name_with_id, NodeSpec, ResourceSettings, Settings};
+use super::cluster::{NodeSpec, ResourceSettings, Settings, name_with_id};
 use super::custom_inboxes::CustomInboxes;
 use super::embedded::EmbeddedModel;
-use super::error::{list, Error, Result};
+use super::error::{Error, Result, list};
 use super::links::LinkPlan;
 use super::node::Target;
 use super::selection::Selection;
 use crate::host::log_warning;
-use crate::value::opaque::renaming::SetDescription;
 use crate::value::Value;
+use crate::value::opaque::renaming::SetDescription;
 
 /// The result of a survey. A process is identified by its position in `processes`.
 #[derive(Default)]

@@ -23,7 +23,7 @@ use self::options::Remedies;
 pub use self::spawned::SpawnedNode;
 use super::cluster::file;
 use super::definition::Definition;
-use super::error::{list, Error, Result};
+use super::error::{Error, Result, list};
 use super::inquiry::VARIABLES_REFUSED;
 use super::node::NodeCore;
 use super::running::Group;

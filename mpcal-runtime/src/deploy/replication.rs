@@ -8,9 +8,9 @@ mod paxos;
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(super) use self::paxos::{SetMember, SET_PREFIX};
+pub(super) use self::paxos::{SET_PREFIX, SetMember};
 use super::error::{BoxError, Error, Result};
-use super::node::{addresses, BindContext, NodeCore, Target};
+use super::node::{BindContext, NodeCore, Target, addresses};
 use crate::host::{Address, Listener};
 use crate::resource::{Crdt, CrdtConfig, Peers, Replica};
 use crate::value::{Data, Value};

@@ -7,13 +7,13 @@ mod group;
 mod handles;
 mod signal;
 
-use std::future::{pending, ready, Future};
+use std::future::{Future, pending, ready};
 use std::pin::pin;
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures_util::future::{join, join3, join_all, select, BoxFuture};
+use futures_util::future::{BoxFuture, join, join_all, join3, select};
 use tokio::task::JoinSet;
 use tracing::Instrument;
 
@@ -21,12 +21,12 @@ use tracing::Instrument;
 pub(super) use self::group::Group;
 pub use self::handles::{RunningCluster, RunningNode};
 use self::signal::Relay;
-use super::cluster::{position, NodeSpec, Settings};
+use super::cluster::{NodeSpec, Settings, position};
 use super::error::{Error, Result};
 use super::identity::{has_late_log, late_log_failure, settle_late_log};
-use super::node::{addresses, NodeCore};
+use super::node::{NodeCore, addresses};
 use crate::exec::driver::Counters;
-use crate::exec::node::{process, Node};
+use crate::exec::node::{Node, process};
 use crate::host::{self, Boxed};
 use crate::resource::Monitor;
 

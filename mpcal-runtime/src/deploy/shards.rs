@@ -8,8 +8,8 @@ use std::any::Any;
 use std::sync::Arc;
 
 use super::error::{Error, Result};
-use super::node::{NodeCore, NodeHandle, NodeResources, HEARTBEATS};
-use crate::host::{log_warning, Address};
+use super::node::{HEARTBEATS, NodeCore, NodeHandle, NodeResources};
+use crate::host::{Address, log_warning};
 use crate::measure;
 use crate::resource::Tunnels;
 use crate::step_log::StepLog;
@@ -132,7 +132,7 @@ impl<C: Any + Send + Sync> NodeHandle<C> {
             Some(_) => {
                 return Err(Error::new(
                     "select the shard on the handle of the outer model",
-                ))
+                ));
             }
         };
 

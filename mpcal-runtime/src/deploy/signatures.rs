@@ -7,7 +7,7 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use std::fmt;
 
-use super::error::{list, BoxError, Error, Result};
+use super::error::{BoxError, Error, Result, list};
 use super::node::{BindContext, NodeCore};
 use crate::resource::{Certificates, Signed, Signers, SigningKey, VerifyingKey};
 use crate::value::{Data, Value};

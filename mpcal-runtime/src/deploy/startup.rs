@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::{try_join_all, BoxFuture};
+use futures_util::future::{BoxFuture, try_join_all};
 use tokio::task::JoinSet;
 use tracing::Instrument;
 

@@ -3,10 +3,10 @@
 //! A *pattern* is a default name with `_` in place of its index or process id, such as `accounts[_]` or `Server(_)`.
 //! The program can replace a pattern with another, so that the log of an earlier version still opens.
 
-use std::collections::btree_map::Entry;
 use std::collections::BTreeSet;
+use std::collections::btree_map::Entry;
 
-use super::error::{list, Error, Result};
+use super::error::{Error, Result, list};
 use super::node::NodeCore;
 use super::plan::Plan;
 use crate::base::shard_name;

@@ -23,7 +23,7 @@ use crate::exec::probe::{Activity, Probe, Report};
 use crate::exec::stepper::{Outcome, Stepper};
 use crate::exec::turn::Turn;
 use crate::host::inspection::{Inspection, StepEffects};
-use crate::host::{self, handoff, Host};
+use crate::host::{self, Host, handoff};
 use crate::measure::{CounterKind, Meter};
 use crate::step_log::StepLog;
 use crate::txn::explanation::{Detail, Explanation};

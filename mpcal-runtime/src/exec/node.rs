@@ -10,9 +10,9 @@ pub use self::config::{ConfigError, NodeConfig};
 use std::collections::VecDeque;
 use std::future::Future;
 use std::io;
-use std::pin::{pin, Pin};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::pin::{Pin, pin};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
@@ -556,9 +556,11 @@ mod tests {
             }),
         ] {
             let mut node = node_with(result.clone());
-            assert!(host::timeout(Duration::from_secs(1), node.join())
-                .await
-                .is_err());
+            assert!(
+                host::timeout(Duration::from_secs(1), node.join())
+                    .await
+                    .is_err()
+            );
             assert_eq!(node.join().await, result);
         }
     }

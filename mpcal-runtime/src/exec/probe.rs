@@ -2,15 +2,15 @@
 //!
 //! A request makes the driver attempt its next step with an explanation. Until then, the driver only tests a flag.
 
-use std::future::{poll_fn, Future};
+use std::future::{Future, poll_fn};
 use std::pin::Pin;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::sync::{oneshot, Notify};
+use tokio::sync::{Notify, oneshot};
 
 use crate::host;
 use crate::txn::explanation::{BlockedPath, Detail, Explanation};

@@ -5,10 +5,10 @@
 
 mod durable;
 
-use std::task::{ready, Context, Poll, Waker};
+use std::task::{Context, Poll, Waker, ready};
 
 use self::durable::StateStore;
-use crate::base::error::{catch_panic, Abort, Error, StepResult};
+use crate::base::error::{Abort, Error, StepResult, catch_panic};
 use crate::exec::archetype::Archetype;
 use crate::step_log::{Recorder, StepLog};
 use crate::txn::cell::SectionScope;

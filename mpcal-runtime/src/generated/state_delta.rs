@@ -3,8 +3,8 @@
 
 use std::mem::discriminant;
 
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use crate::value::changes::Change;
 use crate::value::delta::{Delta, DeltaSink, DeltaSource};

@@ -89,7 +89,7 @@ impl DropCause {
             Self::Incompatible => "the peer's version cannot read them: upgrade the peer",
             // These happen whenever a peer restarts, moves or catches up. A lasting fault has a report of its own.
             Self::Disconnected | Self::UnknownGroup | Self::Screened | Self::UnusedSnapshot => {
-                return None
+                return None;
             }
         })
     }

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use tokio::net::UdpSocket;
 
-use super::{with, Boxed};
+use super::{Boxed, with};
 
 /// A custom host's implementation of a datagram socket. Wrap it with [`DatagramSocket::new`].
 pub trait Datagrams: Send + Sync {

@@ -1,7 +1,7 @@
 //! The snapshot of an archetype that a host can request after each step. A simulator checks invariants on it.
 
-use mpcal_values::steps::Access;
 use mpcal_values::Value;
+use mpcal_values::steps::Access;
 
 /// A snapshot of a running archetype's state, taken between two critical sections. Names are spelled as in the model,
 /// and values are dynamically typed, so the snapshot can be examined without the generated Rust types.

@@ -28,7 +28,7 @@ pub(crate) use self::gate::{Admission, Gate, PeerPosition};
 pub(crate) use self::members::Members;
 pub(crate) use self::pending::{HandshakeStage, PendingHandshakes};
 pub(crate) use self::warnings::Warnings;
-use super::{with, Boxed};
+use super::{Boxed, with};
 
 /// A bidirectional asynchronous byte stream.
 pub trait Duplex: AsyncRead + AsyncWrite + Send + Unpin {}

@@ -22,8 +22,8 @@ use tokio::net::{TcpListener, TcpStream, UdpSocket};
 use tokio::time::Instant;
 
 use self::blocking::Permit;
-pub(crate) use self::files::create_private_file;
 use self::files::FileSystem;
+pub(crate) use self::files::create_private_file;
 pub use self::open_files::raise_open_file_limit;
 pub(super) use self::resolver::resolve;
 pub(crate) use self::ticker::on_each_tick;

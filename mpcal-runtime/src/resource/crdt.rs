@@ -40,14 +40,14 @@ use self::recording::{ReplicaEvent, ReplicaLog};
 use super::net::mailbox::{Delivery, MailboxConfig, Mailboxes};
 use super::net::peers::Peers;
 use crate::base::encoding::{decode, decode_prefix, encoded_size};
-use crate::base::error::{panic_text, Error, StepResult};
+use crate::base::error::{Error, StepResult, panic_text};
 use crate::host::{self, Listener};
 use crate::txn::cell::{Cell, CellHeader};
 use crate::txn::mapping::{Durability, MappingMacro, PlainVariable};
 use crate::txn::section::Section;
-use crate::value::{check_nesting, Data, Eval};
+use crate::value::{Data, Eval, check_nesting};
 use crate::wal::{
-    name_in_use, ChangeEmitter, Entry, FlushBarrier, LoggedResource, ResourceContent, Wal, PAYLOAD,
+    ChangeEmitter, Entry, FlushBarrier, LoggedResource, PAYLOAD, ResourceContent, Wal, name_in_use,
 };
 
 /// Settings for a CRDT [`Replica`].

@@ -26,7 +26,7 @@ use crate::txn::durable::{DurableCell, DurableHandle};
 use crate::txn::mapping::{Durability, MappingMacro, PlainVariable};
 use crate::txn::section::Section;
 use crate::txn::wait_list::{Awaits, WatchSet};
-use crate::value::{inspected, Data, Seq, Value};
+use crate::value::{Data, Seq, Value, inspected};
 use crate::wal::Wal;
 
 /// A variable that is stored in a write-ahead log and survives a crash. Clones refer to the same variable.

@@ -57,7 +57,7 @@ use parking_lot::Mutex;
 
 use self::cell::SetCell;
 use self::driver::{DriverTimers, Message};
-use self::log::{intent_name, AcceptorLog, IntentId, ACCEPTOR_LAYOUT};
+use self::log::{ACCEPTOR_LAYOUT, AcceptorLog, IntentId, intent_name};
 use self::protocol::AcceptorState;
 use self::values::Values;
 use super::net::mailbox::{Delivery, MailboxConfig, Mailboxes};
@@ -67,8 +67,8 @@ use crate::base::error::{Error, StepResult};
 use crate::host::{self, Listener};
 use crate::txn::mapping::{Durability, MappingMacro, PlainVariable};
 use crate::txn::section::Section;
-use crate::value::{check_nesting, Data};
-use crate::wal::{name_in_use, ResourceTypes, Wal};
+use crate::value::{Data, check_nesting};
+use crate::wal::{ResourceTypes, Wal, name_in_use};
 
 /// The start of the name under which a variable's descriptor is replicated beside its value. No model has such a name.
 const DESCRIPTOR_PREFIX: char = '\0';

@@ -8,15 +8,15 @@ use std::future::Future;
 use std::io;
 use std::marker::PhantomData;
 use std::panic::AssertUnwindSafe;
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
-use crate::base::error::{panic_text, Abort, Error, StepResult};
+use crate::base::error::{Abort, Error, StepResult, panic_text};
 use crate::host;
 use crate::resource::{Durable, Shared};
 use crate::txn::cell::{Cell, CellHeader};

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::ClientHandle;
 use crate::resource::{AnswerError, InputSender, SizeLimit};
-use crate::value::{abridged, Data, Eval, EvalError};
+use crate::value::{Data, Eval, EvalError, abridged};
 
 /// The reason why a [`CheckedClient`] or a [`CheckedSender`] failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -20,7 +20,9 @@ pub enum RequestError {
         accepted: &'static str,
     },
     /// The request exceeds the node's limit on the size of requests, and was not submitted.
-    #[error("a request of {size} bytes is refused: the limit is {limit} bytes, unless you raise `max_message`")]
+    #[error(
+        "a request of {size} bytes is refused: the limit is {limit} bytes, unless you raise `max_message`"
+    )]
     #[non_exhaustive]
     TooLarge {
         /// The size of the request's encoding in bytes.

@@ -6,8 +6,8 @@
 
 mod pairing;
 
-use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
 use self::pairing::Pairing;
@@ -15,7 +15,7 @@ pub(crate) use self::pairing::PairingTable;
 use super::RequestError;
 use crate::base::error::{Error, StepResult};
 use crate::host::{self, Warnings};
-use crate::resource::{input, AnswerError, Backlog, Client, Input, InputSender, SizeLimit};
+use crate::resource::{AnswerError, Backlog, Client, Input, InputSender, SizeLimit, input};
 use crate::txn::mapping::{Durability, MappingMacro};
 use crate::txn::section::Section;
 use crate::value::pairing::NO_KEY;

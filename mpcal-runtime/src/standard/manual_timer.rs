@@ -1,7 +1,7 @@
 //! A resource for the mapping macros `Timer` and `Timeout` that a test fires.
 
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::timer_table::cannot_stop;
 use crate::base::error::StepResult;

@@ -200,7 +200,7 @@ mod mapping {
     use std::path::Path;
     use std::sync::atomic::Ordering;
 
-    use mpcal_values::steps::{tail, HEAD};
+    use mpcal_values::steps::{HEAD, tail};
     use vm_memory::{Bytes, FileOffset, MmapRegion, VolatileMemory};
 
     /// A shared mapping of a file up to the end of its tail.

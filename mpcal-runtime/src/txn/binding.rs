@@ -8,13 +8,13 @@ mod recorder;
 
 use std::any::TypeId;
 
-pub use self::recorder::{record_accesses, Access, AccessRecorder};
+pub use self::recorder::{Access, AccessRecorder, record_accesses};
 use crate::base::error::{Abort, StepResult};
 use crate::txn::explanation::{Explanation, Obstacle};
 use crate::txn::mapping::MappingMacro;
 use crate::txn::section::Section;
 use crate::txn::subscription::Subscriber;
-use crate::value::{inspected, Data, Value};
+use crate::value::{Data, Value, inspected};
 
 /// A resource that can be bound to a `ref` parameter with index type `I`, read type `R` and write type `W`.
 pub trait Bound<I: Data, R: Data, W: Data = R>: Binding<Resource = Resource<I, R, W>> {}

@@ -8,8 +8,8 @@
 //! order of id, which rules out deadlock. It then validates the section's reads, and applies the staged changes only if
 //! every cell is still valid.
 
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::task::{Context, Poll, Waker};
 
 use parking_lot::{Mutex, MutexGuard};

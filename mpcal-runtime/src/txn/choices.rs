@@ -42,7 +42,9 @@ impl<T: Data> Choices for Set<T> {
 }
 
 /// Returns `DOMAIN function`.
-pub fn domain<K: Data, V: Data>(function: &Function<K, V>) -> impl Choices<Element = K> + use<K, V> {
+pub fn domain<K: Data, V: Data>(
+    function: &Function<K, V>,
+) -> impl Choices<Element = K> + use<K, V> {
     Domain(function.clone())
 }
 

@@ -6,7 +6,7 @@
 //! make the log disagree with itself, and compaction never calls the cell.
 
 use std::io;
-use std::panic::{catch_unwind, resume_unwind, AssertUnwindSafe};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
@@ -18,8 +18,8 @@ use crate::txn::section::Section;
 use crate::txn::wait_list::Awaits;
 use crate::value::Data;
 use crate::wal::{
-    encode_in_chunks, ChangeEmitter, Converter, Entry, FlushBarrier, LoggedResource,
-    ResourceContent, Wal,
+    ChangeEmitter, Converter, Entry, FlushBarrier, LoggedResource, ResourceContent, Wal,
+    encode_in_chunks,
 };
 
 /// A [`Cell`] whose state is stored in a write-ahead log and survives a crash.

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::value::{with_excerpts, Value};
+use crate::value::{Value, with_excerpts};
 
 /// The maximum number of distinct paths that an explanation lists.
 const MAX_PATHS: usize = 32;

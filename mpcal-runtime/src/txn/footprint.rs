@@ -21,18 +21,18 @@ mod commit;
 use std::any::Any;
 use std::collections::HashMap;
 use std::hash::{BuildHasherDefault, Hasher};
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll};
 
 use parking_lot::{ArcMutexGuard, Mutex, RawMutex};
 
 use self::commit::{
-    apply, for_each_catching, intend, is_reserved, take_commit_locks, validate_all, ApplyGuard,
-    CommitLocks,
+    ApplyGuard, CommitLocks, apply, for_each_catching, intend, is_reserved, take_commit_locks,
+    validate_all,
 };
-use crate::base::error::{catch_panic, Abort, StepResult};
-use crate::txn::cell::{commit_count, Cell, CellHeader, Decision};
+use crate::base::error::{Abort, StepResult, catch_panic};
+use crate::txn::cell::{Cell, CellHeader, Decision, commit_count};
 use crate::txn::wait_list::{Awaits, WatchSet};
 use crate::value::check_nesting;
 use crate::wal::{self, DeferredNotify, FlushBarrier, Wal};

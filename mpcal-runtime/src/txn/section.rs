@@ -185,11 +185,7 @@ impl Section {
     /// # Errors
     /// Returns [`Abort::Retry`] if the condition is false.
     pub fn wait_for(&self, condition: bool) -> StepResult<()> {
-        if condition {
-            Ok(())
-        } else {
-            Err(Abort::Retry)
-        }
+        if condition { Ok(()) } else { Err(Abort::Retry) }
     }
 
     /// Like [`wait_for`](Self::wait_for), with the source text and location that a status report shows.

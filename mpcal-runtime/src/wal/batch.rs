@@ -7,7 +7,7 @@
 //! A crash tears a packed record as a whole. That loses no output, because one fsync covers the whole batch.
 
 use super::entry::{framed_length, push_length, take_framed};
-use super::record::{self, number, Positions};
+use super::record::{self, Positions, number};
 
 /// The length in bytes of the longest body that is packed. A longer one has little to gain, and would delay the fsync.
 const MAX_PACKED_BODY: usize = 2 << 10;

@@ -7,11 +7,11 @@
 mod flatten;
 
 pub(super) use self::flatten::flatten_all;
-use super::content::ResourceContent;
-use super::entry::{frame, items_of, parse_intention, take_framed, take_name};
-use super::entry::{FIELD, INTENDED, ITEMS, NOTHING, RECORD, SEVERAL, WHOLE};
-use super::schema::without_schemas;
 use super::Migration;
+use super::content::ResourceContent;
+use super::entry::{FIELD, INTENDED, ITEMS, NOTHING, RECORD, SEVERAL, WHOLE};
+use super::entry::{frame, items_of, parse_intention, take_framed, take_name};
+use super::schema::without_schemas;
 
 /// Converts the stored value of the resource `name` with the application's byte-level migration function, `hook`. Each
 /// logged change in `old` is converted separately. `schema` is the schema number with which the log was written.

@@ -112,7 +112,9 @@ pub(crate) const INTENTION: &str = "/intention";
 pub(crate) fn name_in_use(name: &str) -> io::Error {
     io::Error::new(
         io::ErrorKind::AlreadyExists,
-        format!("cannot open `{name}`: another resource of this log has that name; choose a different name"),
+        format!(
+            "cannot open `{name}`: another resource of this log has that name; choose a different name"
+        ),
     )
 }
 
@@ -333,7 +335,7 @@ impl Catalog {
                             .map_or(CatalogEntry::Absent, |content| {
                                 CatalogEntry::Unclaimed(content.clone())
                             }),
-                    )
+                    );
                 }
             }
         }

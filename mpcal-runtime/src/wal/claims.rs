@@ -2,11 +2,11 @@
 
 use std::any::Any;
 use std::io;
-use std::panic::{catch_unwind, AssertUnwindSafe};
-use std::sync::atomic::Ordering;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
-use super::catalog::{name_in_use, AnyResource};
+use super::catalog::{AnyResource, name_in_use};
 use super::opaque_sets::{self, Renamings};
 use super::{Converter, Entry, LoggedResource, ResourceContent, ResourceTypes, Wal};
 use crate::value::{Data, Schema};

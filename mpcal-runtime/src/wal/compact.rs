@@ -17,7 +17,7 @@ use tokio::sync::oneshot;
 use super::catalog::CatalogEntry;
 use super::entry::Entry;
 use super::files::LogFiles;
-use super::record::{self, FileHeader, FILE_HEADER_LEN};
+use super::record::{self, FILE_HEADER_LEN, FileHeader};
 use super::{Wal, WalInner};
 use crate::host::{self, Access, DiskFile};
 

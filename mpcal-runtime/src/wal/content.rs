@@ -10,16 +10,16 @@ use std::sync::Arc;
 use serde::de::DeserializeOwned;
 
 use super::catalog::ChangeEmitter;
-use super::entry::{
-    apply_change, encode_in_chunks, frame, is_nested, parse_intention, supersedes_earlier,
-    take_framed, EncodedParts, Entry, NamedChanges,
-};
 use super::entry::{ALL_ENTRIES, CHUNK_BYTES, DESCRIPTOR, ENTRIES, RECORD, SEVERAL, WHOLE};
+use super::entry::{
+    EncodedParts, Entry, NamedChanges, apply_change, encode_in_chunks, frame, is_nested,
+    parse_intention, supersedes_earlier, take_framed,
+};
 use super::extent::{Extent, FileOffset};
 use crate::base::encoding::stored::decode;
+use crate::value::Data;
 use crate::value::delta::{Delta, DeltaSource};
 use crate::value::opaque::interning::with_interning;
-use crate::value::Data;
 
 /// The number of chunks after which recovery leaves a value's further changes in the log's files.
 const MAX_RECOVERED_CHUNKS: usize = 4;

@@ -9,9 +9,9 @@ use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 
-use super::files::{with_path, ActiveSegment, LogFiles};
-use super::read::{damaged, LogReader};
-use super::record::{FileHeader, FILE_HEADER_LEN};
+use super::files::{ActiveSegment, LogFiles, with_path};
+use super::read::{LogReader, damaged};
+use super::record::{FILE_HEADER_LEN, FileHeader};
 use super::{Wal, WalInner};
 use crate::host::{Access, DiskFile};
 
@@ -21,7 +21,7 @@ pub(crate) struct WeakWal(Weak<WalInner>);
 
 impl Wal {
     pub(crate) fn downgrade(&self) -> WeakWal {
-        WeakWal(Arc::downgrade(&self.0 .0))
+        WeakWal(Arc::downgrade(&self.0.0))
     }
 }
 
@@ -170,7 +170,7 @@ mod tests {
     use super::*;
     use crate::resource::Durable;
     use crate::wal::WalConfig;
-    use crate::{atomically, host, MappingMacro};
+    use crate::{MappingMacro, atomically, host};
 
     async fn write(variable: &mut Durable<i64>, value: i64) {
         let written = atomically(|section| variable.write(section, &(), value));

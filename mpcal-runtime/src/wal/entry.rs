@@ -7,16 +7,16 @@ mod nested;
 
 use std::sync::Arc;
 
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 pub(super) use self::nested::{is_nested, parse_delta};
 use super::catalog::ChangeEmitter;
 use crate::base::encoding::stored::decode;
 use crate::base::encoding::{decode_prefix, encode_into};
+use crate::value::Data;
 use crate::value::changes::{self, Change, Changes};
 use crate::value::delta::DeltaSource;
-use crate::value::Data;
 
 /// The tag of a change that replaces the whole value.
 pub(super) const WHOLE: u8 = b'w';

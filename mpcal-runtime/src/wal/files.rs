@@ -10,10 +10,10 @@ use std::io::{self, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::extent::SourceFile;
-use super::read::{check_schema_number, damaged, LogContents, LogReader};
-use super::record::{FileHeader, FILE_HEADER_LEN};
 use super::WalConfig;
+use super::extent::SourceFile;
+use super::read::{LogContents, LogReader, check_schema_number, damaged};
+use super::record::{FILE_HEADER_LEN, FileHeader};
 use crate::host::{Access, Disk, DiskFile};
 
 /// The location of a log's files.

@@ -13,12 +13,12 @@ use std::path::Path;
 
 use serde::Deserialize;
 
-use super::entry::{frame, Entry, ITEMS, WHOLE};
+use super::WalConfig;
+use super::entry::{Entry, ITEMS, WHOLE, frame};
 use super::files::LogFiles;
 use super::read::{check_schema_number, damaged};
-use super::record::{self, crc32, number, FileHeader, MAGIC};
+use super::record::{self, FileHeader, MAGIC, crc32, number};
 use super::schema::FORMAT_2;
-use super::WalConfig;
 use crate::base::encoding::{decode, encode_into};
 use crate::host::Access;
 use crate::value::{Schema, Value};

@@ -43,10 +43,10 @@ mod tests {
     use std::sync::mpsc;
 
     use super::*;
+    use crate::MappingMacro;
     use crate::conformance::commit;
     use crate::resource::Durable;
     use crate::wal::Storage;
-    use crate::MappingMacro;
 
     /// A disk whose flushes wait for their results.
     struct Stalling(mpsc::Receiver<io::Result<()>>);

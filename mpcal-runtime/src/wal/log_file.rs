@@ -10,9 +10,9 @@ use tokio::sync::oneshot::{self, error::TryRecvError};
 
 use super::compact::compact;
 use super::cut::LogEnd;
-use super::files::{is_shortage, ActiveSegment, LogFiles, OpenedLog};
+use super::files::{ActiveSegment, LogFiles, OpenedLog, is_shortage};
 use super::presence::Presence;
-use super::record::{FileHeader, FILE_HEADER_LEN};
+use super::record::{FILE_HEADER_LEN, FileHeader};
 use super::watermark::WatermarkFile;
 use super::{BoxedFuture, CompactingStorage, Storage, WalConfig, WalInner};
 use crate::base::error::panic_text;

@@ -14,7 +14,7 @@ use fastrand::Rng;
 use serde::{Deserialize, Serialize};
 
 use super::byte_migration::{flatten_all, migrate_content};
-use super::entry::{is_nested, NOTHING};
+use super::entry::{NOTHING, is_nested};
 use super::schema::replay;
 use super::{Entry, Migration, Part, ResourceContent, ResourceTypes, Wal, WalConfig};
 use crate::base::encoding::{decode, encode};

@@ -13,8 +13,8 @@ use std::sync::Arc;
 use super::catalog::CatalogEntry;
 use super::{Entry, ResourceTypes, Wal};
 use crate::base::encoding::{decode, encode};
-use crate::value::opaque::renaming::{with_renamer, SetDescription};
 use crate::value::opaque::Format;
+use crate::value::opaque::renaming::{SetDescription, with_renamer};
 
 /// The prefix of the name under which the siblings of a set are stored.
 const PREFIX: &str = "opaque set/";

@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use super::*;
 use crate::by_hand::archetype;
 use crate::resource::{
-    input, link, output, Durable, DurableLog, Mailboxes, OutputReceiver, Shared,
+    Durable, DurableLog, Mailboxes, OutputReceiver, Shared, input, link, output,
 };
 use crate::{Archetype, MappingMacro, Node};
 

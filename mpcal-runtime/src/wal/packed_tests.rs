@@ -3,12 +3,12 @@
 use std::fs;
 use std::ops::Range;
 
-use super::record::{RecordHeader, FILE_HEADER_LEN};
+use super::record::{FILE_HEADER_LEN, RecordHeader};
 use super::*;
+use crate::MappingMacro;
 use crate::conformance::commit;
 use crate::resource::DurableLog;
 use crate::value::{Seq, Str};
-use crate::MappingMacro;
 
 /// The number of records of `append` that are packed together.
 const RUN_COUNT: usize = 9;

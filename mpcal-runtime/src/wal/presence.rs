@@ -5,12 +5,12 @@
 
 use std::io::{self, Read, SeekFrom};
 use std::path::Path;
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
-use super::files::{ActiveSegment, LogFiles};
-use super::record::{FileHeader, FILE_HEADER_LEN};
 use super::WalInner;
+use super::files::{ActiveSegment, LogFiles};
+use super::record::{FILE_HEADER_LEN, FileHeader};
 use crate::host::{self, Access};
 
 /// The number of bytes at the end of the log that are read back. They cover the header of a flush marker.

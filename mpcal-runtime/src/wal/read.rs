@@ -7,16 +7,16 @@ use std::collections::BTreeMap;
 use std::io::{self, Read};
 use std::sync::Arc;
 
+use super::WalConfig;
 use super::batch;
 use super::byte_migration::{flatten_all, migrate_content};
 use super::content::ResourceContent;
 use super::entry::take_framed;
 use super::extent::{FileOffset, Source, SourceFile, Span};
 use super::record::{
-    is_torn, is_zero, take_entry, total_length, FileHeader, Positions, RecordHeader,
-    FILE_HEADER_LEN, RECORD_HEADER_LEN,
+    FILE_HEADER_LEN, FileHeader, Positions, RECORD_HEADER_LEN, RecordHeader, is_torn, is_zero,
+    take_entry, total_length,
 };
-use super::WalConfig;
 use crate::base::shard_name;
 
 /// The data that was read from a log's files.
@@ -286,7 +286,7 @@ impl LogContents {
                     break at;
                 }
                 Ok(_) | Err(_) => {
-                    return Err(damaged(format!("the record at byte {at} is corrupt")))
+                    return Err(damaged(format!("the record at byte {at} is corrupt")));
                 }
             }
         };

@@ -105,8 +105,13 @@ impl FileHeader {
             ))
         };
         let (schema, numbers) = whole().ok_or("the file is too short to be a write-ahead log")?;
-        let [Some(number), Some(nonce), Some(snapshot_length), Some(after), Some(until)] =
-            numbers.map(|n| n.map(u64::from_le_bytes))
+        let [
+            Some(number),
+            Some(nonce),
+            Some(snapshot_length),
+            Some(after),
+            Some(until),
+        ] = numbers.map(|n| n.map(u64::from_le_bytes))
         else {
             return Err("the file is too short to be a write-ahead log".to_owned());
         };

@@ -11,10 +11,10 @@
 
 use std::io::{self, Read, SeekFrom};
 
-use super::files::{with_path, ActiveSegment, LogFiles, OpenedLog};
-use super::read::damaged;
-use super::record::{FileHeader, RecordHeader, FILE_HEADER_LEN, RECORD_HEADER_LEN};
 use super::WalConfig;
+use super::files::{ActiveSegment, LogFiles, OpenedLog, with_path};
+use super::read::damaged;
+use super::record::{FILE_HEADER_LEN, FileHeader, RECORD_HEADER_LEN, RecordHeader};
 use crate::host::{Access, DiskFile};
 
 /// The size limit in bytes for copying a log file during recovery. A small `WalConfig::compact_at` lowers the limit.

@@ -10,11 +10,11 @@ use futures_executor::block_on;
 
 use super::record::FileHeader;
 use super::*;
+use crate::MappingMacro;
 use crate::conformance::commit;
 use crate::resource::{Durable, DurableLog};
 use crate::txn::cell::CellHeader;
 use crate::value::{Data, Function, Seq, Set, Str};
-use crate::MappingMacro;
 
 /// Edits a value at random with `change`, logs each new version as a delta, and checks that replaying the deltas
 /// reproduces the value.

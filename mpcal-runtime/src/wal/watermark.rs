@@ -6,9 +6,9 @@
 use std::io::{self, Read};
 use std::path::PathBuf;
 
-use super::files::{with_path, LogFiles, OpenedLog};
+use super::files::{LogFiles, OpenedLog, with_path};
 use super::read::damaged;
-use super::record::{crc32, number, FileHeader};
+use super::record::{FileHeader, crc32, number};
 use crate::host::{Access, DiskFile};
 
 /// The first bytes of the file, which end in the version of its format.
@@ -94,14 +94,20 @@ impl StoredWatermark {
         let problem = match self {
             Self::Absent => return Ok(()),
             Self::Corrupt if log.contents.torn > 0 => {
-                format!("{} ends within a record, and its watermark {path} is corrupt", log.active_path.display())
+                format!(
+                    "{} ends within a record, and its watermark {path} is corrupt",
+                    log.active_path.display()
+                )
             }
             Self::Corrupt => {
                 tracing::warn!("replacing the corrupt watermark {path}");
                 return Ok(());
             }
             Self::Valid(watermark) if watermark.nonce != header.nonce => {
-                format!("{} and the watermark {path} belong to different logs", files.first().display())
+                format!(
+                    "{} and the watermark {path} belong to different logs",
+                    files.first().display()
+                )
             }
             Self::Valid(watermark) if watermark.position <= log.contents.last => return Ok(()),
             Self::Valid(watermark) if watermark.segment > header.number => format!(

@@ -6,14 +6,14 @@
 //! remaining tasks.
 
 use std::io;
-use std::panic::{catch_unwind, AssertUnwindSafe};
-use std::sync::atomic::Ordering;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::task::Waker;
 use std::time::Duration;
 
-use futures_util::task::ArcWake;
 use futures_util::FutureExt;
+use futures_util::task::ArcWake;
 use parking_lot::MutexGuard;
 use tokio::time::Instant;
 
@@ -335,7 +335,7 @@ impl DeferredNotify {
         if !self.0.as_ref().is_some_and(|known| known.ptr_eq(wal)) {
             self.notify();
             self.0 = Some(wal.clone());
-            host::handoff::after_poll(|| futures_util::task::waker(wal.0 .0.clone()));
+            host::handoff::after_poll(|| futures_util::task::waker(wal.0.0.clone()));
         }
     }
 

@@ -7,12 +7,12 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use fastrand::Rng;
-use mpcal_runtime::resource::{link, MailboxConfig, Mailboxes, Shared};
+use mpcal_runtime::resource::{MailboxConfig, Mailboxes, Shared, link};
 use mpcal_runtime::{Abort, Archetype, Node, Resource, Section, StepResult};
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};

@@ -7,12 +7,12 @@ use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use mpcal_runtime::conformance::{check, commit, Behaviour, Source, Subject};
+use mpcal_runtime::conformance::{Behaviour, Source, Subject, check, commit};
 use mpcal_runtime::host::Listener;
 use mpcal_runtime::resource::{
-    input, link, output, AddWinsSet, CrdtConfig, Delivery, Durable, DurableLog, FailureDetector,
-    FailureDetectorConfig, Family, Files, Input, MailboxConfig, Mailboxes, Monitor, Nested,
-    PnCounter, Protocol, Replica, Replicated, ReplicatedConfig, Shared, Ticker, Timer,
+    AddWinsSet, CrdtConfig, Delivery, Durable, DurableLog, FailureDetector, FailureDetectorConfig,
+    Family, Files, Input, MailboxConfig, Mailboxes, Monitor, Nested, PnCounter, Protocol, Replica,
+    Replicated, ReplicatedConfig, Shared, Ticker, Timer, input, link, output,
 };
 use mpcal_runtime::value::{Seq, Set, Str};
 use mpcal_runtime::wal::{Wal, WalConfig};

@@ -14,7 +14,7 @@ use mpcal_runtime::resource::{
 };
 use mpcal_runtime::value::{Function, Set};
 use mpcal_runtime::wal::{Storage, Wal, WalConfig};
-use mpcal_runtime::{conformance, MappingMacro};
+use mpcal_runtime::{MappingMacro, conformance};
 use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 

@@ -2,14 +2,14 @@
 
 use std::path::Path;
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::sync::{mpsc, Arc};
+use std::sync::{Arc, mpsc};
 use std::task::{Context, Poll};
 use std::time::Duration;
 use std::{fs, io};
 
 use futures_util::FutureExt;
 use mpcal_runtime::conformance::commit;
-use mpcal_runtime::resource::{output, Durable};
+use mpcal_runtime::resource::{Durable, output};
 use mpcal_runtime::value::{Seq, Str};
 use mpcal_runtime::wal::{FlushBarrier, Storage, Wal, WalConfig};
 use mpcal_runtime::{

@@ -10,7 +10,7 @@ use mpcal_runtime::resource::{
 };
 use mpcal_runtime::value::{Data, Set, Str, Value};
 use mpcal_runtime::wal::{Wal, WalConfig};
-use mpcal_runtime::{atomically, MappingMacro};
+use mpcal_runtime::{MappingMacro, atomically};
 use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 

@@ -3,12 +3,12 @@
 //! If it fails, users' logs may no longer open. Either keep the old encoding, or raise the format version, keep reading
 //! the old version, and add a log in that version to `tests/compat`.
 
+use mpcal_runtime::MappingMacro;
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::resource::Durable;
 use mpcal_runtime::value::generated::record;
 use mpcal_runtime::value::{Atom, Data, Function, Seq, Set, Slot, Str, Value};
 use mpcal_runtime::wal::{Wal, WalConfig};
-use mpcal_runtime::MappingMacro;
 use serde::{Deserialize, Serialize};
 
 /// A type with every kind of schema and every kind of flat change.

@@ -3,9 +3,9 @@
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Barrier};
 
-use mpcal_runtime::resource::{link, Shared};
+use mpcal_runtime::resource::{Shared, link};
 use mpcal_runtime::{
-    conformance, Cell, CellHeader, Driver, MappingMacro, Resource, Section, StepResult,
+    Cell, CellHeader, Driver, MappingMacro, Resource, Section, StepResult, conformance,
 };
 use tokio::runtime::Handle;
 

@@ -12,7 +12,7 @@ use mpcal_runtime::resource::{
 };
 use mpcal_runtime::value::{Data, Eval, Value};
 use mpcal_runtime::wal::{Storage, Wal};
-use mpcal_runtime::{conformance, Cell, CellHeader, MappingMacro, Node, Section, StepResult};
+use mpcal_runtime::{Cell, CellHeader, MappingMacro, Node, Section, StepResult, conformance};
 use tokio::time::timeout;
 
 use crate::by_hand::archetype;

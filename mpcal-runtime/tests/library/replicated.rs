@@ -10,7 +10,7 @@ use mpcal_runtime::resource::{
     Durable, MailboxConfig, Replicated, ReplicatedConfig, ReplicatedSet, Shared,
 };
 use mpcal_runtime::wal::{Wal, WalConfig};
-use mpcal_runtime::{conformance, Abort, MappingMacro, Node};
+use mpcal_runtime::{Abort, MappingMacro, Node, conformance};
 use mpcal_test_support::free_address;
 use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};

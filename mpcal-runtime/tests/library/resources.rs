@@ -5,17 +5,17 @@ use std::io;
 use std::time::Duration;
 
 use mpcal_runtime::resource::{
-    input, output, AnswerError, Batched, Client, Dummy, Durable, DurableLog, Each, FailureDetector,
+    AnswerError, Batched, Client, Dummy, Durable, DurableLog, Each, FailureDetector,
     FailureDetectorConfig, Files, Input, MailboxConfig, Mailboxes, Monitor, Nested, Output,
-    Protocol, Shared, Timer,
+    Protocol, Shared, Timer, input, output,
 };
 use mpcal_runtime::value::{Data, EvalError, Function, Seq, Str, Value};
 use mpcal_runtime::wal::{Storage, Wal, WalConfig};
-use mpcal_runtime::{conformance, Abort, Archetype, Driver, Error, MappingMacro, Node, Restarts};
+use mpcal_runtime::{Abort, Archetype, Driver, Error, MappingMacro, Node, Restarts, conformance};
 use serde::{Deserialize, Serialize, Serializer};
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
-use tokio::time::{timeout, Instant};
+use tokio::time::{Instant, timeout};
 
 use crate::by_hand::archetype;
 

@@ -13,7 +13,7 @@ use mpcal_runtime::resource::Shared;
 use mpcal_runtime::value::{Eval, Seq, Value};
 use mpcal_runtime::{Identity, MappingMacro, Model, Spawn, VisitVariables};
 use mpcal_test_support::free_ports;
-use tokio::time::{sleep, Instant};
+use tokio::time::{Instant, sleep};
 
 use crate::by_hand::archetype;
 

@@ -7,12 +7,12 @@
 //! `HOPS` sets the total number of token moves. If a ring stalls, the test reports the state of each archetype.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::{Duration, Instant};
 
-use mpcal_runtime::resource::{link, MailboxConfig, Mailboxes, Shared};
-use mpcal_runtime::{conformance, Archetype, Node, Resource, Section, StepResult};
+use mpcal_runtime::resource::{MailboxConfig, Mailboxes, Shared, link};
+use mpcal_runtime::{Archetype, Node, Resource, Section, StepResult, conformance};
 use tokio::net::TcpListener;
 use tokio::time::timeout;
 

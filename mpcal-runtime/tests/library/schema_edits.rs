@@ -9,12 +9,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use fastrand::Rng;
+use mpcal_runtime::MappingMacro;
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::resource::Durable;
 use mpcal_runtime::value::generated::record;
 use mpcal_runtime::value::{Data, Eval, Function, Schema, Seq, Set, Value};
 use mpcal_runtime::wal::{Wal, WalConfig};
-use mpcal_runtime::MappingMacro;
 use serde::de::DeserializeSeed;
 use serde::ser::{SerializeTuple, Serializer};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -79,7 +79,7 @@ impl Serialize for Positional<'_> {
                 );
             }
             (Schema::Seq(item), _) => {
-                return serializer.collect_seq(pairs(value).into_values().map(|v| Self(item, v)))
+                return serializer.collect_seq(pairs(value).into_values().map(|v| Self(item, v)));
             }
             (Schema::Function(both), _) => {
                 return serializer.collect_map(

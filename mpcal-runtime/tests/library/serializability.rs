@@ -7,7 +7,7 @@
 use std::collections::HashMap;
 
 use mpcal_runtime::resource::Shared;
-use mpcal_runtime::{conformance, MappingMacro, Section};
+use mpcal_runtime::{MappingMacro, Section, conformance};
 
 use crate::random::{setting, stream_rng};
 

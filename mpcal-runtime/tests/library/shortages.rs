@@ -4,8 +4,8 @@ use std::ffi::OsString;
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::task::{Context, Poll};
 use std::time::SystemTime;
 
@@ -14,7 +14,7 @@ use mpcal_runtime::host::{
 };
 use mpcal_runtime::resource::DurableLog;
 use mpcal_runtime::wal::{Wal, WalConfig};
-use mpcal_runtime::{atomically, MappingMacro};
+use mpcal_runtime::{MappingMacro, atomically};
 use tokio::time::Instant;
 
 #[derive(Clone, Copy, Debug, PartialEq)]

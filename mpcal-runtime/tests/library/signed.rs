@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use mpcal_runtime::conformance::{commit, Behaviour, Source};
+use mpcal_runtime::MappingMacro;
+use mpcal_runtime::conformance::{Behaviour, Source, commit};
 use mpcal_runtime::host::Listener;
 use mpcal_runtime::resource::{
     Certificates, MailboxConfig, Mailboxes, Signed, SigningKey, Statement, VerifyingKey,
 };
 use mpcal_runtime::value::{Data, Function, Seq, Str};
-use mpcal_runtime::MappingMacro;
 
 type SignedValues = Signed<i64, i64, i64>;
 
@@ -143,9 +143,11 @@ async fn forgeries_are_rejected_and_the_first_statement_wins() {
         await_statements(&mut two, 2).await,
         Function::from_iter([(1, 1), (3, 5)])
     );
-    assert!(commit(|section| one.write(section, &TOPIC, 2))
-        .await
-        .is_err());
+    assert!(
+        commit(|section| one.write(section, &TOPIC, 2))
+            .await
+            .is_err()
+    );
 }
 
 /// The Byzantine process signs the same value as an honest process, and sends it to that process only.

@@ -1,8 +1,8 @@
 //! Mailboxes on a runtime whose other tasks use all the CPU time.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use mpcal_runtime::resource::{MailboxConfig, Mailboxes};

@@ -4,14 +4,14 @@ use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
 use std::pin::pin;
-use std::sync::{mpsc, Arc, Mutex};
+use std::sync::{Arc, Mutex, mpsc};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures_util::FutureExt;
 use mpcal_runtime::resource::{Durable, MailboxConfig, Mailboxes, Peers};
 use mpcal_runtime::wal::{Storage, Wal};
-use mpcal_runtime::{atomically, Cell, CellHeader, MappingMacro, Outcome, StepResult, Stepper};
+use mpcal_runtime::{Cell, CellHeader, MappingMacro, Outcome, StepResult, Stepper, atomically};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 

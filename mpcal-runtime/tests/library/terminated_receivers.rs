@@ -2,7 +2,7 @@
 //!
 //! The wiring is written by hand, as the compiler would generate it for a queue with the user's own mapping macro.
 
-use std::future::{pending, Future};
+use std::future::{Future, pending};
 use std::sync::Arc;
 use std::time::Duration;
 

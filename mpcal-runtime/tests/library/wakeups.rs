@@ -3,16 +3,16 @@
 //! Each message wakes exactly one waiter, so there is no thundering herd. If that waiter does not take the message,
 //! another one is woken, so no wake-up is lost.
 
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use crate::by_hand::archetype;
-use mpcal_runtime::resource::{input, output, Input, InputSender, Output, OutputReceiver, Shared};
+use mpcal_runtime::resource::{Input, InputSender, Output, OutputReceiver, Shared, input, output};
 use mpcal_runtime::{Cell, CellHeader, Driver, MappingMacro, StepResult};
 use tokio::runtime::Builder;
-use tokio::task::{yield_now, JoinHandle};
+use tokio::task::{JoinHandle, yield_now};
 use tokio::time::timeout;
 
 const LIMIT: Duration = Duration::from_secs(20);

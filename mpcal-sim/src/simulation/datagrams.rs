@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use mpcal_runtime::host::{Boxed, DatagramSocket, Datagrams};
 use parking_lot::Mutex;
-use tokio::sync::mpsc::{channel, Receiver, Sender};
+use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::time::sleep_until;
 
 use super::host::SimulatedHost;

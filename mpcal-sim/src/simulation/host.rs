@@ -1,20 +1,20 @@
 //! The simulator's implementation of the runtime's [`Host`] trait, through which a node reaches the simulated clock,
 //! scheduler, network and disk.
 
-use std::future::{poll_fn, Future};
+use std::future::{Future, poll_fn};
 use std::io;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::{Arc, Weak};
-use std::task::{ready, Context, Poll, Waker};
+use std::task::{Context, Poll, Waker, ready};
 use std::time::{Duration, SystemTime};
 
 use mpcal_runtime::host::{Accept, Boxed, DatagramSocket, Disk, Host, Listener, Stream};
 use mpcal_runtime::{Inspection, LogPosition, StepEffects};
 use parking_lot::Mutex;
-use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::Notify;
-use tokio::time::{sleep, Instant};
+use tokio::sync::mpsc::UnboundedReceiver;
+use tokio::time::{Instant, sleep};
 
 use super::disk::SimulatedDisk;
 use super::network::Incoming;

@@ -157,7 +157,9 @@ impl Liveness {
     fn outsiders(&self, rng: &mut Rng, nodes: &[String]) -> Vec<String> {
         let named = self.candidates.as_deref().unwrap_or(nodes);
         if let Some(name) = named.iter().find(|name| !nodes.contains(name)) {
-            panic!("the core is chosen among {named:?}, but there is no node `{name}`: the nodes are {nodes:?}");
+            panic!(
+                "the core is chosen among {named:?}, but there is no node `{name}`: the nodes are {nodes:?}"
+            );
         }
         let mut candidates: Vec<_> = nodes
             .iter()

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
-use super::world::World;
 use super::Simulation;
+use super::world::World;
 
 /// The IP addresses of each host name.
 pub(super) type Names = BTreeMap<String, Vec<IpAddr>>;

@@ -7,7 +7,7 @@ use tokio::time::sleep;
 
 use super::faults::FaultEdge;
 use super::plan::Fault;
-use super::world::{NodeId, World, RESTART_DELAY};
+use super::world::{NodeId, RESTART_DELAY, World};
 
 /// A fault that lasts until the end of the run. Each `String` is the name of a node.
 ///

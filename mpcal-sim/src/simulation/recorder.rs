@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::time::Duration;
 
-use mpcal_runtime::value::{steps, Value};
+use mpcal_runtime::value::{Value, steps};
 use mpcal_runtime::{Inspection, StepEffects};
 use mpcal_view::{
     Access, Branch, FaultKind, LaneId, Origin, Run, SourceId, SpanId, Step, StepKind,

@@ -4,8 +4,8 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use mpcal_runtime::value::steps::Access;
 use mpcal_runtime::Inspection;
+use mpcal_runtime::value::steps::Access;
 
 /// The source text of a critical section, which the page of a failed run shows with each of its steps.
 #[derive(Clone, Debug)]

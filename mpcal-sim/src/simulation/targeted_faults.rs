@@ -9,10 +9,10 @@ use std::fmt;
 use std::time::Duration;
 
 use fastrand::Rng;
-use tokio::time::{sleep, Instant};
+use tokio::time::{Instant, sleep};
 
 use super::faults::FaultEdge;
-use super::plan::{random_duration, Fault};
+use super::plan::{Fault, random_duration};
 use super::world::{NodeId, World};
 
 /// The maximum time, in seconds, for which a node stays down or partitioned after a targeted fault hits it.

@@ -8,19 +8,19 @@
 use std::fmt::Display;
 use std::future::Future;
 use std::io::Write;
-use std::pin::{pin, Pin};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::pin::{Pin, pin};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use fastrand::Rng;
-use mpcal_runtime::host::within;
 use mpcal_runtime::Inspection;
+use mpcal_runtime::host::within;
 use mpcal_view::FaultKind;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 use tokio::task::AbortHandle;
-use tokio::time::{sleep, Instant};
+use tokio::time::{Instant, sleep};
 
 use super::datagrams::Sockets;
 use super::disk::{self, SimulatedDisk};
@@ -31,7 +31,7 @@ use super::permanent_faults::PermanentFaults;
 use super::recorder::Recorder;
 use super::targeted_faults::TargetedFaults;
 use super::trace::Trace;
-use super::{catch_panic, panic_message, Failure, Observe};
+use super::{Failure, Observe, catch_panic, panic_message};
 
 /// The id of a simulated node: its index in the list of nodes. The test's own code (the workload) also has an id, which
 /// is one past the last node's.
@@ -433,7 +433,9 @@ impl World {
                 label,
                 ..
             } = inspect();
-            let message = format!("{name}({process}) keeps taking steps at {label}, so time cannot pass: wait with `await`, not in a loop");
+            let message = format!(
+                "{name}({process}) keeps taking steps at {label}, so time cannot pass: wait with `await`, not in a loop"
+            );
             self.fail(Failure::Node(self.name(node).to_owned(), message));
         }
     }

@@ -3,8 +3,8 @@
 
 use std::fmt;
 
-use serde::de::{DeserializeSeed, EnumAccess, Error, Unexpected, VariantAccess, Visitor};
 use serde::Deserializer;
+use serde::de::{DeserializeSeed, EnumAccess, Error, Unexpected, VariantAccess, Visitor};
 
 /// Deserializes a value of a fieldless enum, and returns the index of its variant. `name` is the name of the enum, and
 /// `names` lists the names of its variants in order.

@@ -72,8 +72,8 @@ mod tests {
     use serde::{Deserialize, Serialize};
 
     use super::*;
-    use crate::persistent::visits::visit_count;
     use crate::Str;
+    use crate::persistent::visits::visit_count;
 
     #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
     enum Message {

@@ -1,7 +1,7 @@
 //! The operators of the `Bags` module. A bag (multiset) is a function from each element to its number of copies.
 
-use super::integers::{add, MAX_ELEMENTS};
-use crate::{fail, Data, Eval, Function, Set};
+use super::integers::{MAX_ELEMENTS, add};
+use crate::{Data, Eval, Function, Set, fail};
 
 /// A multiset, as a function from each element to its number of copies.
 type Bag<T> = Function<T, i64>;

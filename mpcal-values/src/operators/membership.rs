@@ -3,7 +3,7 @@
 //!
 //! As in TLC, testing a value of the wrong kind is an error, and testing a model value yields `false`.
 
-use crate::{abridged, fail, Eval, Set, Str, Value};
+use crate::{Eval, Set, Str, Value, abridged, fail};
 
 /// Applies TLC's rule for a membership test on a value of the wrong type, such as `"a" \in Nat`.
 ///
@@ -49,7 +49,7 @@ pub fn in_domain(v: &Value, f: &Value) -> Eval<bool> {
             return fail(format!(
                 "{} is not a function, it has no domain",
                 abridged(other)
-            ))
+            ));
         }
     };
     if is_in {

@@ -1,6 +1,6 @@
 //! Bounded quantifiers, `CHOOSE`, set comprehensions and Cartesian products.
 
-use crate::{fail, Data, Eval, Set};
+use crate::{Data, Eval, Set, fail};
 
 /// Evaluates `\A x \in set : test(x)`.
 pub fn for_all<T: Data>(set: &Set<T>, mut test: impl FnMut(&T) -> Eval<bool>) -> Eval<bool> {

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use super::Given;
 use crate::value::abridge::{abridged, abridged_to};
-use crate::{fail, Data, Eval, EvalError, Function, Seq, Set, Str, Value};
+use crate::{Data, Eval, EvalError, Function, Seq, Set, Str, Value, fail};
 
 /// Evaluates `Len(s)`.
 #[must_use]

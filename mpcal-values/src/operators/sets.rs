@@ -1,7 +1,7 @@
 //! Set operators, and equality of dynamic values.
 
 use super::integers::MAX_ELEMENTS;
-use crate::{fail, Data, Eval, Function, Set, Value};
+use crate::{Data, Eval, Function, Set, Value, fail};
 
 /// Returns the set `BOOLEAN`, which is `{FALSE, TRUE}`.
 #[must_use]

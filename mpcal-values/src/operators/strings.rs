@@ -4,7 +4,7 @@
 //! string and sequence.
 
 use super::{concat, convert, len, sub_seq, tail};
-use crate::{fail, Eval, Seq, Str, Value};
+use crate::{Eval, Seq, Str, Value, fail};
 
 /// Evaluates `Len(s)` for a string: the number of characters.
 #[must_use]

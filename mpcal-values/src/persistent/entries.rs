@@ -7,10 +7,10 @@
 use std::any::{Any, TypeId};
 use std::mem;
 
-use super::chunk::{capacity, Chunk, Column, Item, Storage, COLUMN_CAPACITY};
+use super::chunk::{COLUMN_CAPACITY, Chunk, Column, Item, Storage, capacity};
 use super::derived::Indexes;
 use super::node::{ItemType, Node};
-use super::sorted::{separate, Key};
+use super::sorted::{Key, separate};
 use super::tree::Tree;
 
 /// The keys and values of a leaf.

@@ -5,7 +5,7 @@
 
 use std::cell::Cell;
 
-use super::node::{Node, MAX_CHILDREN};
+use super::node::{MAX_CHILDREN, Node};
 
 /// The number of bits for one level of a path.
 const INDEX_BITS: u32 = MAX_CHILDREN.ilog2() + 1;

@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 use std::marker::PhantomData;
 use std::ops::Range;
 
-use super::chunk::{capacity, Chunk, Item};
+use super::chunk::{Chunk, Item, capacity};
 use super::derived::Indexes;
 use super::iter::Iter;
 use super::node::{ItemType, Node};

@@ -2,7 +2,7 @@
 
 use std::slice;
 
-use super::node::{locate, Node};
+use super::node::{Node, locate};
 use super::tree::Tree;
 
 /// Consecutive positions of an old version of a collection, paired with as many positions of a new version.

@@ -11,7 +11,7 @@ use triomphe::Arc;
 use super::chunk::Item;
 use super::derived::{IndexSlot, Indexes};
 use super::iter::Iter;
-use super::node::{locate, Children, ItemType, LeafEdit, Node};
+use super::node::{Children, ItemType, LeafEdit, Node, locate};
 use super::patches::{Cursor, PatchedTree, Segment};
 
 /// The height from which copying a path of a list costs more than a patch.

@@ -6,8 +6,8 @@
 //! A diff skips the parts that both versions share in memory. These deltas are flat: they hold a changed item or entry
 //! whole. For the types of this crate and for generated types, the log also descends into items and entries.
 
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use crate::Data;
 

@@ -5,13 +5,13 @@ use std::any::Any;
 use std::fmt::Debug;
 use std::hash::Hash;
 
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use super::abridge::budget::{Collector, Kind};
 use super::changes::{Change, Changes, Parts};
-use super::delta::{collections, dynamic, Delta, DeltaSink, DeltaSource};
-use crate::{abridged, fail, Atom, Eval, Function, Schema, Seq, Set, Slot, SortPrefix, Str, Value};
+use super::delta::{Delta, DeltaSink, DeltaSource, collections, dynamic};
+use crate::{Atom, Eval, Function, Schema, Seq, Set, Slot, SortPrefix, Str, Value, abridged, fail};
 
 /// A Rust type that represents TLA+ values. All generated types implement it.
 ///

@@ -8,7 +8,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use super::field_index::FieldIndex;
 use super::nesting::{nested, serialize_collection};
-use crate::{abridged, fail, Eval, Function, Seq, Set, Str};
+use crate::{Eval, Function, Seq, Set, Str, abridged, fail};
 
 /// A dynamically typed TLA+ value, in canonical form.
 ///

@@ -26,13 +26,13 @@ use std::ops::Deref;
 use std::sync::{Arc, Mutex, Once, PoisonError};
 
 pub use bytes::Bytes;
-use serde::{de, Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 pub use self::codec::{Codec, MessagePack, Raw};
 use self::content::{Content, Encoding};
-pub use self::name::{abbreviating, set_of};
 use self::name::{Encoded, NameVisitor, Parts};
-use crate::{abridged, fail, Data, Eval, EvalError, Schema, SortPrefix, Str, Value};
+pub use self::name::{abbreviating, set_of};
+use crate::{Data, Eval, EvalError, Schema, SortPrefix, Str, Value, abridged, fail};
 
 /// A set of model values whose elements are bound to the Rust type `T`. Generated code implements this trait.
 pub trait OpaqueSet<T>: 'static {

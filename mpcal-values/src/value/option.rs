@@ -1,6 +1,6 @@
 //! `Option` as a TLA+ value: `None` is the model value `Nil`.
 
-use crate::{fail, Data, Eval, Schema, Str, Value};
+use crate::{Data, Eval, Schema, Str, Value, fail};
 
 const NIL: Value = Value::Model(Str::literal("Nil"));
 

@@ -4,15 +4,15 @@ use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::marker::PhantomData;
-use std::sync::atomic::{self, AtomicU64};
 use std::sync::Arc;
+use std::sync::atomic::{self, AtomicU64};
 
 use serde::de::{SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::changes::{Change, Changes, Parts};
 use crate::persistent::list::List;
-use crate::{fail, Data, Eval, EvalError};
+use crate::{Data, Eval, EvalError, fail};
 
 /// A TLA+ sequence `<<a, b, c>>`, indexed from 1.
 ///

@@ -13,9 +13,9 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 pub(crate) use self::positions::Difference;
 use super::changes::{Change, Changes, Parts};
+use crate::Data;
 use crate::persistent::iter;
 use crate::persistent::sorted::Sorted;
-use crate::Data;
 
 /// A finite TLA+ set, which iterates in ascending order.
 ///

@@ -81,7 +81,7 @@ impl Ledger {
         let Some(queues) = self.in_transit.get(value) else {
             return false;
         };
-        let process_id = self.ids[by.0 .0].as_slice();
+        let process_id = self.ids[by.0.0].as_slice();
         let address = if indices.is_empty() {
             process_id
         } else {

@@ -7,8 +7,8 @@ use std::collections::HashMap;
 
 use mpcal_values::Value;
 
-use super::collections::{self, Container, Element};
 use super::Ledger;
+use super::collections::{self, Container, Element};
 use crate::document::{Access, LaneId, Step, Variable, VariableId};
 use crate::value::{entries, entry, is_record, is_scalar};
 
@@ -119,7 +119,7 @@ impl Ledger {
             let reads_collection = access.is_some_and(|read| !is_scalar(&read.value)) && old == new;
             if reads_collection
                 && self.processes.contains_key(index)
-                && self.ids[by.0 .0].as_ref() != Some(index)
+                && self.ids[by.0.0].as_ref() != Some(index)
             {
                 self.shared.insert(channel);
             }

@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{value_parser, Args, ValueEnum};
+use clap::{Args, ValueEnum, value_parser};
 
 use super::workload::Mix;
-use crate::client_arguments::{seconds, Connection};
+use crate::client_arguments::{Connection, seconds};
 
 /// The examples that `raftkv bench --help` prints below the options.
 pub(crate) const EXAMPLES: &str = "\

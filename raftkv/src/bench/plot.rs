@@ -68,7 +68,10 @@ pub(super) fn svg(title: &str, latencies: &Histogram<u64>) -> String {
 }
 
 fn line(out: &mut String, (x, y): (f64, f64), (to_x, to_y): (f64, f64)) {
-    let _ = writeln!(out, "<line x1=\"{x:.1}\" y1=\"{y:.1}\" x2=\"{to_x:.1}\" y2=\"{to_y:.1}\" stroke=\"gainsboro\"/>");
+    let _ = writeln!(
+        out,
+        "<line x1=\"{x:.1}\" y1=\"{y:.1}\" x2=\"{to_x:.1}\" y2=\"{to_y:.1}\" stroke=\"gainsboro\"/>"
+    );
 }
 
 fn text(out: &mut String, (x, y): (f64, f64), anchor: &str, text: &str) {

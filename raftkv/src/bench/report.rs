@@ -71,7 +71,9 @@ impl Report {
             max,
             ..
         } = self;
-        println!("{clients} clients, {commands} commands in {seconds:.2} s, {failures} without an answer");
+        println!(
+            "{clients} clients, {commands} commands in {seconds:.2} s, {failures} without an answer"
+        );
         println!("{commands_per_second:.0} commands a second, longest pause {longest_pause:.1} ms");
         if self.events > 0 {
             println!("the watchers received {} events", self.events);

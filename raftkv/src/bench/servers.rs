@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use anyhow::{anyhow, bail, Context, Result};
-use futures_util::{stream, StreamExt};
+use anyhow::{Context, Result, anyhow, bail};
+use futures_util::{StreamExt, stream};
 use mpcal_runtime::value::Seq;
 use raftkv::client::Client;
 use raftkv::etcd::api::kv_client::KvClient;
@@ -15,8 +15,8 @@ use raftkv::etcd::api::{
 use raftkv::model::{Action, Command};
 use raftkv::text;
 use tokio::time::timeout;
-use tonic::transport::{Channel, Endpoint};
 use tonic::Streaming;
+use tonic::transport::{Channel, Endpoint};
 
 use super::arguments::{Arguments, Protocol};
 use crate::command::client;

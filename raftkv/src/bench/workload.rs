@@ -1,7 +1,7 @@
 //! Benchmark workloads: YCSB's A, B, C, D and F, uniformly distributed puts or gets, and range reads.
 
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 
 use clap::ValueEnum;
 

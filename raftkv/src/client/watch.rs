@@ -10,10 +10,10 @@ use mpcal_runtime::host;
 use mpcal_runtime::value::Str;
 use serde::Serialize;
 
-use super::{entry, Client, Entry, Error};
+use super::{Client, Entry, Error, entry};
 use crate::model::{Change, Content};
 use crate::text;
-use crate::wire::{ClientRequest, Reader, ServerResponse, Watch, Writer, WATCH_POLL_TIMEOUT};
+use crate::wire::{ClientRequest, Reader, ServerResponse, WATCH_POLL_TIMEOUT, Watch, Writer};
 
 /// The time that a watcher waits, after a request to one server has failed, before it tries the next server.
 const FAILOVER_DELAY: Duration = Duration::from_millis(200);

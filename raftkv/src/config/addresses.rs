@@ -1,6 +1,6 @@
 //! The checks of the addresses in a cluster file.
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 use mpcal_runtime::host::Address;
 
 use crate::network::{Network, Port, ServerPorts};

@@ -1,6 +1,6 @@
 //! The options that select versions of TLS and cipher suites.
 
-use anyhow::{bail, ensure, Result};
+use anyhow::{Result, bail, ensure};
 use rustls::SupportedCipherSuite;
 
 use super::Options;
@@ -102,10 +102,15 @@ fn suites(text: &str) -> Result<(Vec<SupportedCipherSuite>, Vec<String>)> {
             KEY_EXCHANGES.contains(&exchange) && CIPHERS.contains(&cipher)
         });
 
-        match implemented.iter().find(|suite| suite.suite().as_str() == Some(&standard)) {
+        match implemented
+            .iter()
+            .find(|suite| suite.suite().as_str() == Some(&standard))
+        {
             Some(suite) => listed.push(*suite),
             None if is_known => obsolete.push(standard),
-            None => bail!("`{name}` is not a cipher suite: write names like TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"),
+            None => bail!(
+                "`{name}` is not a cipher suite: write names like TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"
+            ),
         }
     }
     Ok((listed, obsolete))

@@ -6,15 +6,15 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{bail, ensure, Context, Result};
+use anyhow::{Context, Result, bail, ensure};
 use mpcal_runtime::host::Address;
 use mpcal_runtime::resource::Tls;
 
-use super::options::{boolean, Options};
-use super::{secret, MAX_COUNT};
+use super::options::{Options, boolean};
+use super::{MAX_COUNT, secret};
 use crate::settings::{
-    is_loopback, ApiSettings, AutoCompaction, ClientListener, ClientTls, ConsensusSettings,
-    CredentialChange, InitialMember, PeerTls, Settings, StorageSettings,
+    ApiSettings, AutoCompaction, ClientListener, ClientTls, ConsensusSettings, CredentialChange,
+    InitialMember, PeerTls, Settings, StorageSettings, is_loopback,
 };
 
 const CLIENT_URL: &str = "http://localhost:2379";
@@ -155,7 +155,9 @@ impl Options {
             .iter()
             .find(|(_, url)| url.is_secure != listen.is_secure)
         {
-            bail!("`{other}` has the peer URL {url}, but --listen-peer-urls is {listen}: use one scheme for all peers");
+            bail!(
+                "`{other}` has the peer URL {url}, but --listen-peer-urls is {listen}: use one scheme for all peers"
+            );
         }
         ensure!(
             members.len() == 1

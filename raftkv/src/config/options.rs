@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use anyhow::{anyhow, bail, Context, Result};
+use anyhow::{Context, Result, anyhow, bail};
 
 /// The description of an option.
 #[derive(Clone, Copy, Debug)]
@@ -54,8 +54,7 @@ const NO_BACKEND: &str = "raftkv has no bbolt database and compacts its own log"
 const NO_DISCOVERY: &str = "list the members in --initial-cluster";
 const NO_AUTO_TLS: &str = "create a certificate, and name its files";
 const NO_NAME_FILTER: &str = "use an authority that signs only the certificates to admit";
-const NO_HASH_CHECK: &str =
-    "raftkv verifies its log's checksums at start, and compares the members at each --corrupt-check-time";
+const NO_HASH_CHECK: &str = "raftkv verifies its log's checksums at start, and compares the members at each --corrupt-check-time";
 
 #[rustfmt::skip]
 const OPTIONS: &[OptionSpec] = &[

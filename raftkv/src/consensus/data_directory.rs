@@ -4,7 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use anyhow::{anyhow, ensure, Context, Result};
+use anyhow::{Context, Result, anyhow, ensure};
 use mpcal_raft::parts::applied_file::AppliedFile;
 use mpcal_raft::parts::term_ids::StoredIds;
 use mpcal_runtime::atomically;
@@ -18,7 +18,7 @@ use super::migration::{self, ReleasedLog};
 use super::raft_log::RaftLog;
 use super::{forbidden, members};
 use crate::defaults;
-use crate::raft::{self, Beginning, Constants, Identity, Machine, Snapshot, Store, NOBODY};
+use crate::raft::{self, Beginning, Constants, Identity, Machine, NOBODY, Snapshot, Store};
 use crate::settings::ConsensusSettings;
 
 /// The number that raftkv stores in the header of its write-ahead log.

@@ -5,7 +5,7 @@
 
 use std::path::PathBuf;
 
-use anyhow::{bail, Context, Result};
+use anyhow::{Context, Result, bail};
 use mpcal_raft::parts::evidence::{EvidenceFile, Subject};
 use mpcal_runtime::value::Str;
 use mpcal_runtime::{Error, MappingMacro, Section, StepResult};

@@ -4,7 +4,7 @@ use std::future::Future;
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 use mpcal_raft::parts::evidence::EvidenceFile;
 use mpcal_raft::parts::founding::Founding;
 use mpcal_raft::parts::inquiry::Inquiries;

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use anyhow::{bail, Result};
+use anyhow::{Result, bail};
 use mpcal_runtime::host::{self, Address};
 use mpcal_runtime::resource::{Mailboxes, Peers, Shared};
 use mpcal_runtime::value::{Seq, Str};
@@ -120,7 +120,9 @@ pub(crate) async fn find_id(port: &PeerPort, settings: &ConsensusSettings) -> Re
                  `etcdctl member remove {id:x}` and `etcdctl member add`, then start this server again",
                 settings.data.display()
             ),
-            None => format!("it has no member at {own_address}: run `etcdctl member add` with this peer URL first"),
+            None => format!(
+                "it has no member at {own_address}: run `etcdctl member add` with this peer URL first"
+            ),
         };
         deadline = deadline.min(host::now() + REFUSAL_TIMEOUT);
         host::sleep(ANSWER_TIMEOUT / 5).await;

@@ -2,7 +2,7 @@
 
 use std::hash::Hasher;
 
-use anyhow::{anyhow, ensure, Context, Result};
+use anyhow::{Context, Result, anyhow, ensure};
 use fnv::FnvHasher;
 use mpcal_runtime::host::{self, Address};
 use mpcal_runtime::value::{Set, Str};

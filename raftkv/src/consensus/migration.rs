@@ -6,19 +6,19 @@
 
 use std::hash::Hasher;
 
-use anyhow::{anyhow, Result};
+use anyhow::{Result, anyhow};
 use fnv::FnvHasher;
+use mpcal_runtime::MappingMacro;
 use mpcal_runtime::atomically;
 use mpcal_runtime::resource::{Durable, DurableLog};
 use mpcal_runtime::value::{Seq, Set};
 use mpcal_runtime::wal::Wal;
-use mpcal_runtime::MappingMacro;
 
 use super::members::Details;
 use super::raft_log::{Contents, RaftLog};
 use crate::compat::to_current;
 use crate::model;
-use crate::raft::{Beginning, Configuration, Constants, Entry, Identity, Member, Snapshot, NOBODY};
+use crate::raft::{Beginning, Configuration, Constants, Entry, Identity, Member, NOBODY, Snapshot};
 use crate::settings::ConsensusSettings;
 
 /// The resources in which an earlier release stored the snapshot and the log.

@@ -1,6 +1,6 @@
 //! `--force-new-cluster`: turns the data directory of a survivor into that of a new cluster with one member.
 
-use anyhow::{anyhow, ensure, Result};
+use anyhow::{Result, anyhow, ensure};
 use mpcal_raft::parts::recovery::SKIPPED_TERMS;
 use mpcal_runtime::host::Address;
 use mpcal_runtime::value::{Seq, Set};

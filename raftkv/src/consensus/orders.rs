@@ -8,7 +8,7 @@ use super::members::Details;
 use super::peers::PeerPort;
 use super::roll_call::RollCallGate;
 use crate::model::Wish;
-use crate::raft::{self, Configuration, Order, ADD_VOTER, PROMOTE, REMOVE};
+use crate::raft::{self, ADD_VOTER, Configuration, Order, PROMOTE, REMOVE};
 
 /// The requests of etcd's API, merged with those of raftkv's own protocol, which name a server only by its id.
 pub(crate) struct Orders {

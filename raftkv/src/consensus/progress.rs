@@ -7,7 +7,7 @@
 use std::sync::{Arc, OnceLock};
 
 use mpcal_raft::parts::applied_file::{AppliedFile, EntryId};
-use mpcal_runtime::resource::{output, Output, OutputReceiver, Shared};
+use mpcal_runtime::resource::{Output, OutputReceiver, Shared, output};
 use mpcal_runtime::value::Seq;
 use mpcal_runtime::{Durability, MappingMacro, Section, StepResult};
 

@@ -7,13 +7,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 use mpcal_raft::parts::applied_file::EntryId;
 use mpcal_runtime::host;
 use mpcal_runtime::resource::Shared;
 
-use super::data_directory::applied_path;
 use super::data_directory::REMEDY;
+use super::data_directory::applied_path;
 use super::progress::{Progress, Published};
 use super::raft_log::Contents;
 use super::sessions::COMMAND_TIMEOUT;
@@ -92,7 +92,8 @@ impl RecoveryGate {
                 "this member has no data in {} yet, and waits for a leader: start a majority of the members",
                 settings.data.display()
             ),
-            None => "this member is still applying its log, or waits for a leader to accept it".to_owned(),
+            None => "this member is still applying its log, or waits for a leader to accept it"
+                .to_owned(),
         };
 
         Ok(Self {

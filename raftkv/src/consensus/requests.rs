@@ -2,8 +2,8 @@
 //!
 //! The sessions inside this process have negative ids, and those of raftkv's own protocol positive ones.
 
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 
 use mpcal_runtime::resource::{Input, Output, Shared};
 use mpcal_runtime::value::Seq;

@@ -8,12 +8,12 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::{stream, StreamExt};
-use mpcal_raft::parts::roll_call::{voters_after, RollCall};
-use mpcal_runtime::host;
-use mpcal_runtime::resource::{input, Input, Shared};
-use mpcal_runtime::value::Set;
+use futures_util::{StreamExt, stream};
+use mpcal_raft::parts::roll_call::{RollCall, voters_after};
 use mpcal_runtime::Section;
+use mpcal_runtime::host;
+use mpcal_runtime::resource::{Input, Shared, input};
+use mpcal_runtime::value::Set;
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::time::Instant;

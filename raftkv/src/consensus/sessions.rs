@@ -13,7 +13,7 @@ use mpcal_runtime::host;
 use mpcal_runtime::resource::InputSender;
 use mpcal_runtime::value::Seq;
 use parking_lot::Mutex;
-use tokio::sync::{oneshot, Notify};
+use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 
 use self::session::{Mailbox, Session};

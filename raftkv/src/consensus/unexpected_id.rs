@@ -99,7 +99,9 @@ impl IdCheck {
         format!(
             "the cluster expects member {expected:x} at {}, but {} belongs to member {:x}: start with {remedy}, and \
              with that member's directory, or an empty one if it has never run",
-            self.address, self.settings.data.display(), self.id
+            self.address,
+            self.settings.data.display(),
+            self.id
         )
     }
 }

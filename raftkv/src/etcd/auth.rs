@@ -33,8 +33,8 @@ pub(super) use self::needs::Need;
 use self::policy::{Policy, User};
 pub use self::token::bootstrap_password;
 use self::token::{Claims, TokenUses};
-use super::error::EtcdError;
 use super::EtcdService;
+use super::error::EtcdError;
 use crate::raft::{
     Action, Command, Condition, ConditionPart, ConditionRelation, Failure, Guard, Outcome, Store,
 };

@@ -8,11 +8,12 @@ use std::future::Future;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::{stream, StreamExt};
+use futures_util::{StreamExt, stream};
 use mpcal_runtime::host;
 use tokio::sync::mpsc;
 use tonic::{Request, Status};
 
+use super::EtcdService;
 use super::api::compare::{CompareResult, CompareTarget, TargetUnion};
 use super::api::kv_server::Kv;
 use super::api::lease_server::Lease;
@@ -20,7 +21,6 @@ use super::api::request_op::Request as Operation;
 use super::api::{
     Compare, DeleteRangeRequest, LeaseGrantRequest, PutRequest, RequestOp, TxnRequest, TxnResponse,
 };
-use super::EtcdService;
 use crate::raft::{Blob, Content, Store};
 use crate::state;
 use crate::store::{self, KeyRange};

@@ -10,7 +10,7 @@ use mpcal_runtime::host;
 use mpcal_runtime::resource::Rpc;
 use serde::{Deserialize, Serialize};
 
-use super::{hash, EtcdService};
+use super::{EtcdService, hash};
 use crate::handle::Handle;
 use crate::state;
 use crate::store::CORRUPT_ALARM;
@@ -45,7 +45,7 @@ pub(super) async fn run(service: EtcdService) {
     let rpc = match opened {
         Ok(rpc) => rpc,
         Err(error) => {
-            return tracing::error!(%error, "cannot open the channel for hashes: restart this server")
+            return tracing::error!(%error, "cannot open the channel for hashes: restart this server");
         }
     };
 

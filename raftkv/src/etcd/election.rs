@@ -5,11 +5,11 @@ use tonic::codegen::BoxStream;
 use tonic::{Code, Request, Response, Status};
 
 use super::api::election::{
-    election_server, CampaignRequest, CampaignResponse, LeaderKey, LeaderRequest, LeaderResponse,
-    ProclaimRequest, ProclaimResponse, ResignRequest, ResignResponse,
+    CampaignRequest, CampaignResponse, LeaderKey, LeaderRequest, LeaderResponse, ProclaimRequest,
+    ProclaimResponse, ResignRequest, ResignResponse, election_server,
 };
 use super::contenders::{self, Contender};
-use super::{range, EtcdError, EtcdService};
+use super::{EtcdError, EtcdService, range};
 use crate::raft::{Blob, Content, Store};
 use crate::state::{self, LocalStore};
 use crate::store::KeyRange;

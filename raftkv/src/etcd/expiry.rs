@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use futures_util::{stream, StreamExt};
+use futures_util::{StreamExt, stream};
 use mpcal_runtime::host;
 use mpcal_runtime::value::{Seq, Str};
 use parking_lot::Mutex;
@@ -24,8 +24,8 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use self::clocks::Clocks;
-use crate::handle::leases::{Answer, Query};
 use crate::handle::Handle;
+use crate::handle::leases::{Answer, Query};
 use crate::raft::{Action, Blob, Command, Failure, Guard, Store};
 use crate::state::LocalStore;
 use crate::store;

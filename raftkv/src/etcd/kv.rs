@@ -5,15 +5,15 @@ use tonic::{Request, Response, Status};
 
 use super::api::request_op::Request as Operation;
 use super::api::{
-    kv_server, CompactionRequest, CompactionResponse, DeleteRangeRequest, DeleteRangeResponse,
-    PutRequest, PutResponse, RangeRequest, RangeResponse, TxnRequest, TxnResponse,
+    CompactionRequest, CompactionResponse, DeleteRangeRequest, DeleteRangeResponse, PutRequest,
+    PutResponse, RangeRequest, RangeResponse, TxnRequest, TxnResponse, kv_server,
 };
 use super::error::{
-    EtcdError, COMPACTED, CORRUPT, FUTURE_REVISION, KEY_NOT_FOUND, LEASE_EXISTS, LEASE_NOT_FOUND,
+    COMPACTED, CORRUPT, EtcdError, FUTURE_REVISION, KEY_NOT_FOUND, LEASE_EXISTS, LEASE_NOT_FOUND,
     NO_SPACE, TIMED_OUT, TOO_LARGE, TOO_MANY_REQUESTS,
 };
 use super::transaction::Reads;
-use super::{range, transaction, EtcdService};
+use super::{EtcdService, range, transaction};
 use crate::raft::{Action, Command, Failure, Outcome, Store};
 use crate::range_limit;
 use crate::{defaults, state, store};

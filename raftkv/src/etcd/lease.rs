@@ -5,21 +5,21 @@ mod relay;
 
 use std::pin::Pin;
 
-use futures_util::{stream, Stream, StreamExt};
+use futures_util::{Stream, StreamExt, stream};
 use mpcal_runtime::host;
 use tonic::{Request, Response, Status, Streaming};
 
-pub(super) use self::relay::Relay;
 use self::relay::MAX_QUERIES;
+pub(super) use self::relay::Relay;
+use super::EtcdService;
 use super::api::{
-    lease_server, LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest,
-    LeaseKeepAliveResponse, LeaseLeasesRequest, LeaseLeasesResponse, LeaseRevokeRequest,
-    LeaseRevokeResponse, LeaseStatus, LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
+    LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, LeaseKeepAliveResponse,
+    LeaseLeasesRequest, LeaseLeasesResponse, LeaseRevokeRequest, LeaseRevokeResponse, LeaseStatus,
+    LeaseTimeToLiveRequest, LeaseTimeToLiveResponse, lease_server,
 };
 use super::error::TTL_TOO_LARGE;
 use super::expiry::MAX_TTL;
 use super::kv::succeeded;
-use super::EtcdService;
 use crate::handle::leases::{Answer, Query};
 use crate::raft::Action;
 use crate::state;

@@ -3,9 +3,9 @@
 use bytes::Bytes;
 use tonic::{Code, Request, Response, Status};
 
-use super::api::kv_server::Kv;
-use super::api::lock::{lock_server, LockRequest, LockResponse, UnlockRequest, UnlockResponse};
 use super::api::DeleteRangeRequest;
+use super::api::kv_server::Kv;
+use super::api::lock::{LockRequest, LockResponse, UnlockRequest, UnlockResponse, lock_server};
 use super::{EtcdError, EtcdService};
 
 const SESSION_EXPIRED: EtcdError = EtcdError(Code::Unknown, "mutex: session is expired");

@@ -2,14 +2,14 @@
 
 use tonic::{Code, Request, Response, Status};
 
+use super::EtcdService;
 use super::api::{
-    cluster_server, Member, MemberAddRequest, MemberAddResponse, MemberListRequest,
-    MemberListResponse, MemberPromoteRequest, MemberPromoteResponse, MemberRemoveRequest,
-    MemberRemoveResponse, MemberUpdateRequest, MemberUpdateResponse, MoveLeaderRequest,
-    MoveLeaderResponse, ResponseHeader,
+    Member, MemberAddRequest, MemberAddResponse, MemberListRequest, MemberListResponse,
+    MemberPromoteRequest, MemberPromoteResponse, MemberRemoveRequest, MemberRemoveResponse,
+    MemberUpdateRequest, MemberUpdateResponse, MoveLeaderRequest, MoveLeaderResponse,
+    ResponseHeader, cluster_server,
 };
 use super::error::{EtcdError, TIMED_OUT};
-use super::EtcdService;
 use crate::consensus::members;
 use crate::handle::ChangeError;
 use crate::state;

@@ -23,7 +23,7 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use http_body_util::Full;
 use hyper::body::Incoming;
-use hyper::header::{HeaderValue, ALLOW, CONTENT_TYPE};
+use hyper::header::{ALLOW, CONTENT_TYPE, HeaderValue};
 use hyper::server::conn::{http1, http2};
 use hyper::service::service_fn;
 use hyper::{Method, Request, Response, StatusCode};
@@ -31,13 +31,13 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use mpcal_runtime::host::{self, Listener, Stream};
 use tokio::io::AsyncReadExt;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tonic::body::Body;
 use tonic::Status;
+use tonic::body::Body;
 
 use self::authority::RepairedStream;
 use self::metrics::CallCounts;
-use super::auth::Certificate;
 use super::EtcdService;
+use super::auth::Certificate;
 use crate::connections::{self, ConnectionLimit};
 use crate::settings::ClientListener;
 

@@ -7,7 +7,7 @@ use super::api::{KeyValue, RangeRequest, RangeResponse, ResponseHeader};
 use super::error::{EtcdError, INVALID_SORT_OPTION, NO_KEY};
 use crate::raft::{Blob, Content};
 use crate::state::View;
-use crate::store::{blob, KeyRange};
+use crate::store::{KeyRange, blob};
 
 /// Converts etcd's `key` and `range_end` to the model's range.
 pub(super) fn keys(key: &[u8], end: &[u8]) -> Result<KeyRange, EtcdError> {

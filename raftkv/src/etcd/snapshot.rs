@@ -6,14 +6,14 @@
 use std::future::ready;
 
 use bytes::Bytes;
-use futures_util::{stream, StreamExt};
+use futures_util::{StreamExt, stream};
 use tokio::sync::mpsc;
 use tokio::task::yield_now;
-use tonic::codegen::BoxStream;
 use tonic::Status;
+use tonic::codegen::BoxStream;
 
-use super::api::{ResponseHeader, SnapshotResponse};
 use super::EtcdService;
+use super::api::{ResponseHeader, SnapshotResponse};
 use crate::backup::{self, Encoder};
 use crate::raft::Store;
 use crate::state;

@@ -13,10 +13,10 @@ use super::api::{
     AlarmMember, AlarmRequest, AlarmResponse, AlarmType, DefragmentResponse, HashKvRequest,
     HashKvResponse, HashResponse,
 };
-use super::{hash, kv, EtcdService};
-use crate::raft::{Action, Failure, Outcome, Store, NO_SPACE_ALARM};
+use super::{EtcdService, hash, kv};
+use crate::raft::{Action, Failure, NO_SPACE_ALARM, Outcome, Store};
 use crate::state;
-use crate::store::{blob, CORRUPT_ALARM};
+use crate::store::{CORRUPT_ALARM, blob};
 
 impl EtcdService {
     /// Returns the active alarms, as far as this server knows.

@@ -18,7 +18,7 @@ use super::api::{
     RangeResponse, RequestOp, ResponseHeader, ResponseOp, TxnRequest, TxnResponse,
 };
 use super::error::{
-    EtcdError, DUPLICATE_KEY, KEY_NOT_FOUND, LEASE_PROVIDED, NO_KEY, TIMED_OUT,
+    DUPLICATE_KEY, EtcdError, KEY_NOT_FOUND, LEASE_PROVIDED, NO_KEY, TIMED_OUT,
     TOO_MANY_OPERATIONS, VALUE_PROVIDED,
 };
 use super::range;
@@ -27,7 +27,7 @@ use crate::raft::{
     Transaction,
 };
 use crate::state::View;
-use crate::store::{self, blob, KeyRange};
+use crate::store::{self, KeyRange, blob};
 
 pub(super) fn put(request: &PutRequest) -> Result<Action, EtcdError> {
     match request {

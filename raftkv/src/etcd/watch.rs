@@ -15,8 +15,8 @@ use tonic::{Request, Response, Status, Streaming};
 
 pub(super) use self::dispatcher::Dispatcher;
 use self::stream::WatchStream;
-use super::api::{watch_server, WatchRequest, WatchResponse};
 use super::EtcdService;
+use super::api::{WatchRequest, WatchResponse, watch_server};
 
 #[tonic::async_trait]
 impl watch_server::Watch for EtcdService {

@@ -9,9 +9,9 @@ use mpcal_runtime::host;
 use mpcal_runtime::value::Str;
 
 use super::Handle;
-use crate::consensus::members::{self, peer_address, Details};
+use crate::consensus::members::{self, Details, peer_address};
 use crate::raft::{
-    Configuration, Order, ADD_LEARNER, ADD_VOTER, DESCRIBE, MOVE_LEADER, PROMOTE, REMOVE,
+    ADD_LEARNER, ADD_VOTER, Configuration, DESCRIBE, MOVE_LEADER, Order, PROMOTE, REMOVE,
 };
 use crate::topology;
 

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, io};
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use mpcal_runtime::health::Problem;
 use mpcal_runtime::host::{self, Stream};
 use mpcal_runtime::resource::{TlsMarking, TlsProfile, TlsValidity};
@@ -344,7 +344,9 @@ fn warning(marking: TlsMarking) -> Option<&'static str> {
             "has no basic constraints, so its holder can issue certificates for any user: reissue it with CA:TRUE \
              for an authority, or CA:FALSE for a client",
         ),
-        TlsMarking::Malformed => Some("has malformed extensions, so it is not trusted as an authority: reissue it"),
+        TlsMarking::Malformed => {
+            Some("has malformed extensions, so it is not trusted as an authority: reissue it")
+        }
     }
 }
 

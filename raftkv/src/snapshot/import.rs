@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-use anyhow::{anyhow, ensure, Context, Result};
+use anyhow::{Context, Result, anyhow, ensure};
 use bytes::Bytes;
 use clap::Args;
-use futures_util::{stream, StreamExt, TryStreamExt};
+use futures_util::{StreamExt, TryStreamExt, stream};
 use prost::Message;
 use raftkv::backup::{Encoder, Header, KeyRecord, LeaseRecord, Record};
 use raftkv::etcd::api::{
@@ -16,7 +16,7 @@ use raftkv::etcd::api::{
 use tempfile::NamedTempFile;
 use tonic::Code;
 
-use super::source::{self, explain, Source};
+use super::source::{self, Source, explain};
 
 /// The size in bytes that a page of keys should have.
 const PAGE_BYTES: usize = 16 << 20;
@@ -190,8 +190,8 @@ impl Import<'_> {
                     .await
                     .map_err(|status| match status.code() {
                         Code::OutOfRange => anyhow!(
-                        "etcd has compacted revision {revision} during the import: run it again"
-                    ),
+                            "etcd has compacted revision {revision} during the import: run it again"
+                        ),
                         _ => explain(status),
                     });
             let page = page?.into_inner();

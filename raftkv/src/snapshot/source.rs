@@ -5,20 +5,20 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{anyhow, bail, ensure, Context, Result};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::Args;
 use hyper_util::rt::TokioIo;
 use mpcal_runtime::host::{self, Address, Duplex};
+use raftkv::etcd::api::AuthenticateRequest;
 use raftkv::etcd::api::auth_client::AuthClient;
 use raftkv::etcd::api::kv_client::KvClient;
 use raftkv::etcd::api::lease_client::LeaseClient;
-use raftkv::etcd::api::AuthenticateRequest;
 use raftkv::settings::outgoing_tls;
 use rustls::pki_types::ServerName;
 use tokio_rustls::TlsConnector;
 use tonic::metadata::AsciiMetadataValue;
-use tonic::service::interceptor::InterceptedService;
 use tonic::service::Interceptor;
+use tonic::service::interceptor::InterceptedService;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Request, Status};
 

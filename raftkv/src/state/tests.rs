@@ -2,10 +2,10 @@
 
 use mpcal_runtime::value::Seq;
 
-use super::{delta, revision, size, PastIndex};
+use super::{PastIndex, delta, revision, size};
 use crate::defaults;
 use crate::raft::{Action, Constants, Failure, Request, Store};
-use crate::store::{self, blob, KeyRange, UNCHECKED};
+use crate::store::{self, KeyRange, UNCHECKED, blob};
 
 fn constants() -> Constants {
     Constants {

@@ -9,8 +9,8 @@ use std::path::PathBuf;
 use std::process::{Command, Output, Stdio};
 use std::time::Duration;
 
+use mpcal_test_support::{CommandExt, wait_until};
 pub use mpcal_test_support::{free_port, text};
-use mpcal_test_support::{wait_until, CommandExt};
 use serde_json::Value;
 
 /// The timeout for anything that a test waits for, generous enough for a loaded machine.

@@ -16,9 +16,9 @@ use raftkv::etcd::api::{
 };
 use tokio::time::{sleep, timeout};
 
-use crate::cluster::{free_port, Cluster};
+use crate::cluster::{Cluster, free_port};
 use crate::watches::Watches;
-use crate::{require, Connection};
+use crate::{Connection, require};
 
 /// The keys that requests use. There are few, so that requests collide, and some are not valid UTF-8.
 const KEYS: [&[u8]; 8] = [

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use futures_util::{stream, StreamExt};
+use futures_util::{StreamExt, stream};
 use raftkv::etcd::api::event::EventType;
 use raftkv::etcd::api::watch_request::RequestUnion;
 use raftkv::etcd::api::{
@@ -14,8 +14,8 @@ use tokio::sync::mpsc;
 use tokio::time::sleep;
 use tonic::{Code, Streaming};
 
-use crate::cluster::Cluster;
 use crate::Connection;
+use crate::cluster::Cluster;
 
 /// The interval at which a test polls for a condition.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);

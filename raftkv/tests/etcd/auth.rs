@@ -4,15 +4,15 @@ use std::process::Command;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use futures_util::{stream, StreamExt};
+use futures_util::{StreamExt, stream};
 use raftkv::etcd::api::watch_client::WatchClient;
 use raftkv::etcd::api::watch_request::RequestUnion;
 use raftkv::etcd::api::{WatchCreateRequest, WatchRequest};
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 
-use crate::cluster::{raftkv, Cluster};
-use crate::node::{base64, channel, connect, exchange, get, json_request, Gateway, Node};
+use crate::cluster::{Cluster, raftkv};
+use crate::node::{Gateway, Node, base64, channel, connect, exchange, get, json_request};
 
 const DENIED: &str = "etcdserver: permission denied";
 const ANONYMOUS: &str = "etcdserver: user name is empty";
@@ -29,8 +29,7 @@ async fn every_route_needs_credentials_and_administration_needs_root() {
     let anonymous = Gateway::new(node.port);
     anonymous.enable_auth().await.add_user("nobody").await;
     let nobody = anonymous.login("nobody", "nobody").await.unwrap();
-    let for_users =
-        "lease/grant lease/timetolive lease/leases cluster/member/list maintenance/status maintenance/alarm";
+    let for_users = "lease/grant lease/timetolive lease/leases cluster/member/list maintenance/status maintenance/alarm";
     for route in for_users.split(' ') {
         assert_eq!(
             anonymous.call(route, json!({})).await.unwrap_err(),
@@ -478,13 +477,15 @@ async fn a_watch_outlives_its_token_but_does_not_revive_it() {
 
     tokio::time::sleep(Duration::from_millis(2100)).await;
     requests.send(create).unwrap();
-    assert!(responses
-        .message()
-        .await
-        .unwrap()
-        .unwrap()
-        .cancel_reason
-        .ends_with(INVALID_TOKEN));
+    assert!(
+        responses
+            .message()
+            .await
+            .unwrap()
+            .unwrap()
+            .cancel_reason
+            .ends_with(INVALID_TOKEN)
+    );
 
     // A change of the users makes the server check the running watch again.
     let root = old.login("root", "root").await.unwrap();

@@ -8,9 +8,9 @@ use tokio::io::{self, AsyncReadExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
-use crate::cluster::{free_port, TIMEOUT};
-use crate::node::Node;
 use crate::Connection;
+use crate::cluster::{TIMEOUT, free_port};
+use crate::node::Node;
 
 /// The number of bytes after which the link stalls. Only a snapshot is as large.
 const STALL_AFTER: u64 = 100_000;

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use mpcal_runtime::resource::Tls;
 
-use crate::cluster::{raftkv, text, Cluster};
+use crate::cluster::{Cluster, raftkv, text};
 use crate::operating::{configure, wait_for_log};
 
 const P256: &str = "ec -pkeyopt ec_paramgen_curve:P-256";
@@ -42,7 +42,9 @@ fn issue(cluster: &Cluster, name: &str, key: &str, issuer: &str, extensions: &st
     );
     let output = shell(
         cluster,
-        &format!("{request} && openssl x509 -req -in request {signer} {extensions} {flags} -out {name}.crt"),
+        &format!(
+            "{request} && openssl x509 -req -in request {signer} {extensions} {flags} -out {name}.crt"
+        ),
     );
     assert!(
         cluster.path(&format!("{name}.crt")).exists(),

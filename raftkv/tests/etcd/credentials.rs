@@ -12,9 +12,9 @@ use serde_json::json;
 use tempfile::TempDir;
 use tokio_rustls::TlsConnector;
 
-use crate::cluster::{free_port, TIMEOUT};
-use crate::node::{base64, connect, exchange, json_request, settings, Gateway, Node};
-use crate::tls::{client_builder, Authority};
+use crate::cluster::{TIMEOUT, free_port};
+use crate::node::{Gateway, Node, base64, connect, exchange, json_request, settings};
+use crate::tls::{Authority, client_builder};
 
 const OLD: &str = "the secret of last year";
 const NEW: &str = "the secret of this year";

@@ -3,16 +3,16 @@
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
-use base64::prelude::{Engine, BASE64_STANDARD};
+use base64::prelude::{BASE64_STANDARD, Engine};
 use raftkv::cluster::Server;
 use raftkv::config::Options;
 use raftkv::settings::Settings;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tonic::transport::Channel;
 
-use crate::cluster::{free_port, TIMEOUT};
+use crate::cluster::{TIMEOUT, free_port};
 
 /// A running server. Dropping it stops the server.
 pub struct Node {

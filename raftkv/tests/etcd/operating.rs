@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 use mpcal_runtime::value::Seq;
 use raftkv::client::Client;
 use raftkv::model::{Action, Command};
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, TIMEOUT};
-use crate::node::{base64, get, Gateway, Node};
+use crate::node::{Gateway, Node, base64, get};
 
 /// Gives one server further `options` for its next start.
 pub fn configure(cluster: &Cluster, server: usize, options: &str) {
@@ -108,7 +108,11 @@ async fn the_options_that_0_1_2_ignored_leave_the_log_plain() {
         cluster.run(0);
 
         let log = wait_for_log(&cluster, 0, "`logger` in [options] has no effect").await;
-        assert!(log.lines().any(|line| line.starts_with("server 1 is ready")), "{log}");
+        assert!(
+            log.lines()
+                .any(|line| line.starts_with("server 1 is ready")),
+            "{log}"
+        );
     }
 }
 

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use raftkv::config::{self, Options};
 use raftkv::settings::{AutoCompaction, Settings};
 
-use crate::cluster::{free_port, raftkv, text, Cluster, TIMEOUT};
+use crate::cluster::{Cluster, TIMEOUT, free_port, raftkv, text};
 use crate::node::{get, settings};
 
 fn flags(line: &str) -> anyhow::Result<Settings> {

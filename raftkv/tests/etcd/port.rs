@@ -1,19 +1,19 @@
 //! Tests of the client port: the HTTP pages, the JSON gateway, `require-leader` and the limits.
 
 use futures_util::stream;
-use raftkv::etcd::api::health::health_client::HealthClient;
 use raftkv::etcd::api::health::HealthCheckRequest;
+use raftkv::etcd::api::health::health_client::HealthClient;
 use raftkv::etcd::api::kv_client::KvClient;
 use raftkv::etcd::api::lease_client::LeaseClient;
 use raftkv::etcd::api::maintenance_client::MaintenanceClient;
 use raftkv::etcd::api::watch_client::WatchClient;
 use raftkv::etcd::api::{PutRequest, RangeRequest, StatusRequest};
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tonic::{Code, Request};
 
-use crate::cluster::{free_port, Cluster};
-use crate::node::{base64, channel, connect, exchange, get, json_request, Gateway, Node};
+use crate::cluster::{Cluster, free_port};
+use crate::node::{Gateway, Node, base64, channel, connect, exchange, get, json_request};
 
 fn put(length: usize) -> PutRequest {
     PutRequest {
@@ -75,10 +75,12 @@ async fn the_port_serves_health_version_and_metrics() {
         .0,
         404
     );
-    assert!(KvClient::new(channel(monitoring))
-        .put(put(1))
-        .await
-        .is_err());
+    assert!(
+        KvClient::new(channel(monitoring))
+            .put(put(1))
+            .await
+            .is_err()
+    );
     let health = HealthClient::new(channel(node.port))
         .check(HealthCheckRequest::default())
         .await
@@ -337,11 +339,12 @@ async fn a_connection_beyond_the_limit_gets_an_error() {
     assert_eq!(get(node.port, "/version").await.0, 429);
     first.put(put(1)).await.unwrap();
     let _native = raftkv::wire::connect(node.native, None).await.unwrap();
-    assert!(node
-        .native_refusal()
-        .await
-        .unwrap()
-        .contains("--max-connections"));
+    assert!(
+        node.native_refusal()
+            .await
+            .unwrap()
+            .contains("--max-connections")
+    );
 }
 
 #[tokio::test]

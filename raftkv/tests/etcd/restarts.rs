@@ -8,7 +8,7 @@ use raftkv::store::{self, blob};
 use serde_json::json;
 
 use crate::cluster::free_port;
-use crate::node::{base64, settings, Gateway};
+use crate::node::{Gateway, base64, settings};
 
 fn url(port: u16) -> String {
     format!("http://127.0.0.1:{port}")
@@ -41,9 +41,11 @@ async fn only_a_member_with_data_ignores_a_stale_initial_cluster() -> Result<()>
     let stale = ["default", "renamed"].map(|name| format!("{name}={}", url(free_port())));
 
     // A failed start leaves a log without a member.
-    assert!(start(data.path(), &[("force-new-cluster", "true")])
-        .await
-        .is_err());
+    assert!(
+        start(data.path(), &[("force-new-cluster", "true")])
+            .await
+            .is_err()
+    );
     let unused = tempfile::tempdir()?;
     std::fs::copy(data.path().join("log"), unused.path().join("log"))?;
     let error = start(unused.path(), &[("initial-cluster", &stale[0])])

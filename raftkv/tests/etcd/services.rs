@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use anyhow::{bail, Result};
+use anyhow::{Result, bail};
 use hyper_util::rt::TokioIo;
 use mpcal_check::simulation::{Fault, Faults, Simulation, World};
 use mpcal_runtime::host::{self, Address, Boxed, Stream};

@@ -55,10 +55,12 @@ fn etcdctl_session_matches_the_documentation() {
         Err(mpsc::RecvTimeoutError::Disconnected),
         "unexpected extra output"
     );
-    assert!(shell
-        .wait()
-        .expect("the process can be waited for")
-        .success());
+    assert!(
+        shell
+            .wait()
+            .expect("the process can be waited for")
+            .success()
+    );
 }
 
 #[test]

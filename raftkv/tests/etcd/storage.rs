@@ -17,12 +17,12 @@ use raftkv::etcd::api::{
 };
 use raftkv::raft::Store;
 use raftkv::settings::{AutoCompaction, ClientListener, ConsensusSettings, Settings};
-use tonic::transport::Channel;
 use tonic::Code;
+use tonic::transport::Channel;
 
-use crate::cluster::{free_port, TIMEOUT};
-use crate::watches::{compact, put, put_request, watch, Watches};
 use crate::Connection;
+use crate::cluster::{TIMEOUT, free_port};
+use crate::watches::{Watches, compact, put, put_request, watch};
 
 /// A cluster of one server.
 struct Single {
@@ -151,12 +151,14 @@ async fn a_full_store_refuses_writes_until_the_alarm_is_disarmed() {
     let native = Client::connect(&[single.native], None, TIMEOUT)
         .await
         .expect("the server is listening");
-    assert!(native
-        .put("b", "")
-        .await
-        .expect_err("the store is full")
-        .to_string()
-        .contains("quota"));
+    assert!(
+        native
+            .put("b", "")
+            .await
+            .expect_err("the store is full")
+            .to_string()
+            .contains("quota")
+    );
 
     let delete = DeleteRangeRequest {
         key: "a".into(),

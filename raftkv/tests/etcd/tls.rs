@@ -8,10 +8,10 @@ use rcgen::{
 };
 use rustls::pki_types::PrivateKeyDer;
 use rustls::{ClientConfig, ConfigBuilder, RootCertStore, SupportedProtocolVersion, WantsVerifier};
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 use tokio_rustls::TlsConnector;
 
-use crate::node::{base64, connect, exchange, json_request, settings, Node};
+use crate::node::{Node, base64, connect, exchange, json_request, settings};
 
 /// Starts the configuration of a client that offers `versions`.
 #[allow(deprecated, reason = "raftkv has no other provider")]

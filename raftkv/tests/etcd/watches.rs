@@ -1,18 +1,18 @@
 //! Tests of etcd's guarantees for watches: order, compaction, progress, fragments and slow clients.
 
-use futures_util::{stream, StreamExt};
+use futures_util::{StreamExt, stream};
 use raftkv::etcd::api::watch_create_request::FilterType;
 use raftkv::etcd::api::watch_request::RequestUnion;
 use raftkv::etcd::api::{
-    request_op, CompactionRequest, DeleteRangeRequest, PutRequest, RequestOp, TxnRequest,
-    WatchCancelRequest, WatchCreateRequest, WatchProgressRequest, WatchRequest, WatchResponse,
+    CompactionRequest, DeleteRangeRequest, PutRequest, RequestOp, TxnRequest, WatchCancelRequest,
+    WatchCreateRequest, WatchProgressRequest, WatchRequest, WatchResponse, request_op,
 };
 use tokio::sync::mpsc;
 use tonic::Streaming;
 
+use crate::Connection;
 use crate::cluster::Cluster;
 use crate::node::Node;
-use crate::Connection;
 
 /// The client side of a gRPC watch stream.
 pub struct Watches {

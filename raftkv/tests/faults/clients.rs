@@ -3,18 +3,18 @@
 
 use std::error::Error;
 use std::io;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use mpcal_check::linearizability::Operation;
 use raftkv::client::{Client, Entry};
 use raftkv::etcd::api::kv_client::KvClient;
 use raftkv::etcd::api::{DeleteRangeRequest, KeyValue, PutRequest, RangeRequest};
-use tonic::transport::Channel;
 use tonic::Status;
+use tonic::transport::Channel;
 
-use crate::context::{Context, CLIENTS_PER_ROUND, REQUEST_TIMEOUT};
+use crate::context::{CLIENTS_PER_ROUND, Context, REQUEST_TIMEOUT};
 use crate::history::{HistoryEntry, KeyCommand};
 use crate::servers::SERVERS;
 

@@ -5,14 +5,14 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 use std::process::Command;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use raftkv::etcd::api::kv_client::KvClient;
 use raftkv::etcd::api::{DeleteRangeRequest, PutRequest};
 use tokio::net::UdpSocket;
 
 use crate::cluster::free_port;
-use crate::process::{in_directory, Process};
-use crate::servers::{name, others, Profile, Servers, System, SERVERS};
+use crate::process::{Process, in_directory};
+use crate::servers::{Profile, SERVERS, Servers, System, name, others};
 
 /// The key of the record for `www.example.test`.
 const KEY: &str = "/skydns/test/example/www";
@@ -37,7 +37,9 @@ async fn run(system: System, directory: &Path) -> Result<()> {
     let mut servers = Servers::start(system, Profile::Quick, directory).await?;
     let port = free_port();
     let endpoints = Vec::from_iter((0..SERVERS).map(|server| servers.client_url(server))).join(" ");
-    let zone = format!("example.test:{port} {{\n bind 127.0.0.1\n errors\n etcd {{\n  endpoint {endpoints}\n }}\n}}\n");
+    let zone = format!(
+        "example.test:{port} {{\n bind 127.0.0.1\n errors\n etcd {{\n  endpoint {endpoints}\n }}\n}}\n"
+    );
     fs::write(directory.join("Corefile"), zone)?;
     let _coredns = Process::spawn(
         Command::new("coredns").current_dir(directory),

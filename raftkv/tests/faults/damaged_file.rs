@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use fastrand::Rng;
 use raftkv::etcd::api::kv_client::KvClient;
 use raftkv::etcd::api::{PutRequest, RangeRequest};

@@ -6,20 +6,20 @@ use std::env;
 use std::fs;
 use std::time::{Duration, Instant};
 
-use anyhow::{bail, ensure, Context, Result};
+use anyhow::{Context, Result, bail, ensure};
 use fastrand::Rng;
 use futures_util::future::select_ok;
-use futures_util::{stream, StreamExt};
+use futures_util::{StreamExt, stream};
 use raftkv::etcd::api::kv_client::KvClient;
 use raftkv::etcd::api::watch_client::WatchClient;
 use raftkv::etcd::api::watch_request::RequestUnion;
 use raftkv::etcd::api::{PutRequest, RangeRequest, WatchCreateRequest, WatchRequest};
 use tokio::time::{sleep, timeout};
-use tonic::metadata::MetadataValue;
 use tonic::Request;
+use tonic::metadata::MetadataValue;
 
 use crate::damaged_file;
-use crate::servers::{name, others, OnExit, Servers, System, SERVERS, SPARE, TIMEOUT};
+use crate::servers::{OnExit, SERVERS, SPARE, Servers, System, TIMEOUT, name, others};
 
 /// The number of faults between two calm periods. Each election restarts the time of all leases, so that none would
 /// expire without those periods.

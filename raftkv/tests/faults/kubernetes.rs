@@ -9,20 +9,20 @@ mod workload;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-use anyhow::{ensure, Context, Result};
-use base64::prelude::{Engine, BASE64_STANDARD};
-use serde_json::{json, Value};
+use anyhow::{Context, Result, ensure};
+use base64::prelude::{BASE64_STANDARD, Engine};
+use serde_json::{Value, json};
 
 use self::workload::Workload;
 use crate::certificates;
 use crate::cluster::free_port;
 use crate::http::HttpClient;
 use crate::injector::Injector;
-use crate::process::{in_directory, Process};
-use crate::servers::{Profile, Servers, System, SERVERS, TIMEOUT};
+use crate::process::{Process, in_directory};
+use crate::servers::{Profile, SERVERS, Servers, System, TIMEOUT};
 
 /// The resource that the API server does not cache.
 const UNCACHED: &str = "secrets";
@@ -197,8 +197,7 @@ async fn report_features(servers: &mut Servers, api: &HttpClient) -> Result<()> 
             println!("consistent reads from cache: active ({cached} reads, {fallbacks} fallbacks)")
         }
     }
-    let path =
-        "/api/v1/namespaces?watch=1&sendInitialEvents=true&resourceVersionMatch=NotOlderThan\
+    let path = "/api/v1/namespaces?watch=1&sendInitialEvents=true&resourceVersionMatch=NotOlderThan\
                 &allowWatchBookmarks=true&timeoutSeconds=5";
     let events = api
         .text("GET", path, &Value::Null)

@@ -4,7 +4,7 @@ pub mod check;
 
 use std::time::Duration;
 
-use futures_util::{stream, StreamExt};
+use futures_util::{StreamExt, stream};
 use raftkv::etcd::api::kv_client::KvClient;
 use raftkv::etcd::api::lease_client::LeaseClient;
 use raftkv::etcd::api::{
@@ -15,7 +15,7 @@ use tokio::time::sleep;
 use tonic::{Response, Status};
 
 use self::check::{Observation, Outcome};
-use crate::context::{respond, Context};
+use crate::context::{Context, respond};
 
 /// The delay between two requests of one client.
 const THINK_TIME: Duration = Duration::from_millis(60);
@@ -116,7 +116,7 @@ impl LeaseHolder {
         let outcome = match respond(self.send(call, channel)).await {
             Ok(outcome) => outcome,
             Err(status) if status.message() != "etcdserver: requested lease not found" => {
-                return None
+                return None;
             }
             Err(_) => Outcome::Gone,
         };

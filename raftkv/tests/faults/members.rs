@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use futures_util::future::select_ok;
 use raftkv::etcd::api::cluster_client::ClusterClient;
 use raftkv::etcd::api::maintenance_client::MaintenanceClient;
@@ -15,7 +15,7 @@ use raftkv::etcd::api::{
 use tokio::time::timeout;
 use tonic::transport::Channel;
 
-use crate::servers::{name, others, OnExit, Servers, SERVERS};
+use crate::servers::{OnExit, SERVERS, Servers, name, others};
 
 /// The time limit for requests whose failure does not matter.
 const BEST_EFFORT: Duration = Duration::from_millis(500);

@@ -3,21 +3,21 @@
 //! Patroni uses the JSON gateway. Its leader key is attached to a lease, and changes through transactions.
 
 use std::fs::{self, Permissions};
-use std::os::unix::fs::{chown, MetadataExt, PermissionsExt};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use anyhow::{ensure, Context, Result};
-use raftkv::etcd::api::kv_client::KvClient;
+use anyhow::{Context, Result, ensure};
 use raftkv::etcd::api::RangeRequest;
-use serde_json::{json, Value};
+use raftkv::etcd::api::kv_client::KvClient;
+use serde_json::{Value, json};
 
 use crate::cluster::free_port;
 use crate::http::HttpClient;
-use crate::process::{in_directory, Process};
-use crate::servers::{name, others, Profile, Servers, System, SERVERS, TIMEOUT};
+use crate::process::{Process, in_directory};
+use crate::servers::{Profile, SERVERS, Servers, System, TIMEOUT, name, others};
 
 const LEADER_KEY: &str = "/service/test/leader";
 /// The user and group id of `nobody`. PostgreSQL refuses to run as root.

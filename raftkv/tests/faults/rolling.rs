@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use anyhow::{bail, ensure, Result};
+use anyhow::{Result, bail, ensure};
 use mpcal_test_support::Releases;
 use raftkv::etcd::api::kv_client::KvClient;
 use raftkv::etcd::api::maintenance_client::MaintenanceClient;
@@ -10,7 +10,7 @@ use raftkv::etcd::api::{HashKvRequest, MoveLeaderRequest, PutRequest, StatusRequ
 use tokio::time::{sleep, timeout};
 
 use crate::cluster::raftkv;
-use crate::servers::{name, others, Profile, Servers, System, SERVERS, SPARE, TIMEOUT};
+use crate::servers::{Profile, SERVERS, SPARE, Servers, System, TIMEOUT, name, others};
 use crate::{process, rounds};
 
 /// The pause between two steps, in which the clients can write more entries than `--snapshot-count`.

@@ -3,11 +3,11 @@
 //! A round starts all kinds of clients, injects some faults, lets the cluster recover, and checks the histories. A long
 //! run thus needs bounded memory, and stops soon after a violation.
 
-use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::time::Instant;
 
-use anyhow::{bail, ensure, Context as _, Result};
+use anyhow::{Context as _, Result, bail, ensure};
 use fastrand::Rng;
 use futures_util::future::try_join_all;
 use raftkv::client::Client;
@@ -18,14 +18,14 @@ use raftkv::etcd::api::{CompactionRequest, LeaseLeasesRequest, RangeRequest};
 use tokio::spawn;
 
 use crate::clients::{self, Store};
-use crate::context::{respond, Context, CLIENTS_PER_ROUND, REQUEST_TIMEOUT};
+use crate::context::{CLIENTS_PER_ROUND, Context, REQUEST_TIMEOUT, respond};
 use crate::injector::Injector;
 use crate::leases::check::Outcome;
 use crate::leases::{self, LeaseHolder};
-use crate::servers::{name, Servers, System, SERVERS};
+use crate::servers::{SERVERS, Servers, System, name};
 use crate::violation::{Guarantee, Violation};
 use crate::watches::check::{Response, Snapshot};
-use crate::watches::{self, range_of, text, Watcher};
+use crate::watches::{self, Watcher, range_of, text};
 use crate::{history, writers};
 
 const FAULTS_PER_ROUND: u64 = 25;
@@ -176,9 +176,18 @@ pub async fn run_round(
         operations.len(),
         writes.len(),
         last[0].revision - first.revision,
-        sessions.iter().filter(|session| !session.responses.is_empty()).count(),
-        responses().filter(|response| matches!(response, Response::Progress(_))).count(),
-        observations.iter().flatten().filter(|seen| matches!(seen.outcome, Outcome::Granted(_))).count(),
+        sessions
+            .iter()
+            .filter(|session| !session.responses.is_empty())
+            .count(),
+        responses()
+            .filter(|response| matches!(response, Response::Progress(_)))
+            .count(),
+        observations
+            .iter()
+            .flatten()
+            .filter(|seen| matches!(seen.outcome, Outcome::Granted(_)))
+            .count(),
     );
     let mut violations = Vec::from_iter(
         history::check(operations)

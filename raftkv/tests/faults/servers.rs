@@ -5,13 +5,13 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use anyhow::{bail, Context, Result};
-use raftkv::etcd::api::kv_client::KvClient;
+use anyhow::{Context, Result, bail};
 use raftkv::etcd::api::RangeRequest;
+use raftkv::etcd::api::kv_client::KvClient;
 use tokio::time::{sleep, timeout};
 use tonic::transport::Channel;
 

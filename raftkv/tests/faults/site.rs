@@ -14,8 +14,8 @@ use tokio::time::sleep;
 use tonic::transport::Channel;
 
 use crate::cluster::{free_port, raftkv};
-use crate::process::{in_directory, Process};
-use crate::raft_operator::{self, Roster, Site, Slot, SLOT_COUNT};
+use crate::process::{Process, in_directory};
+use crate::raft_operator::{self, Roster, SLOT_COUNT, Site, Slot};
 
 const BACKUP: &str = "backup.db";
 const POLL_INTERVAL: Duration = Duration::from_millis(20);

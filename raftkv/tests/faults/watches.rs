@@ -2,11 +2,11 @@
 
 pub mod check;
 
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{Duration, Instant};
 
-use futures_util::{stream, Stream, StreamExt};
+use futures_util::{Stream, StreamExt, stream};
 use raftkv::etcd::api::event::EventType;
 use raftkv::etcd::api::watch_client::WatchClient;
 use raftkv::etcd::api::watch_request::RequestUnion;
@@ -16,7 +16,7 @@ use raftkv::etcd::api::{
 use tokio::time::{sleep, timeout};
 
 use self::check::{Event, Response, Session};
-use crate::context::{respond, Context};
+use crate::context::{Context, respond};
 
 /// The interval between a watcher's requests for a progress notification.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(150);

@@ -6,7 +6,7 @@ use raftkv::etcd::api::kv_client::KvClient;
 use raftkv::etcd::api::request_op::Request;
 use raftkv::etcd::api::{PutRequest, RangeRequest, RequestOp, TxnRequest};
 
-use crate::context::{respond, Context};
+use crate::context::{Context, respond};
 use crate::servers::name;
 use crate::violation::{Guarantee, Violation};
 use crate::watches::check::Event;

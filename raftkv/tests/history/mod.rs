@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mpcal_check::linearizability::{linearize, partition, Explained, Object, Operation, Verdict};
+use mpcal_check::linearizability::{Explained, Object, Operation, Verdict, linearize, partition};
 use raftkv::client::{Client, Entry, Error};
 
 /// A single-key command that a test client sends.

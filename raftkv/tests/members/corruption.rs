@@ -4,9 +4,9 @@ use mpcal_runtime::host;
 use raftkv::cluster;
 use raftkv::store::blob;
 
+use super::SECOND;
 use super::operator::{self, put, scenario};
 use super::recovery::{post, request, settings};
-use super::SECOND;
 
 const KEY: &str = r#"{"key": "b2xk"}"#;
 

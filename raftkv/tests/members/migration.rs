@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
-use anyhow::{anyhow, Result};
+use anyhow::{Result, anyhow};
+use mpcal_runtime::MappingMacro;
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::host;
 use mpcal_runtime::resource::{Durable, DurableLog};
 use mpcal_runtime::value::Seq;
 use mpcal_runtime::wal::{Wal, WalConfig};
-use mpcal_runtime::MappingMacro;
 use raftkv::config;
 use raftkv::model::{Action, Command, Entry, Request, Snapshot};
 
@@ -100,9 +100,11 @@ fn servers_with_different_snapshots_migrate_to_the_same_state() {
             until(|| first.state_machine().load().store.quota > 0).await;
             first.run(put(["d", "e"][restart])).await?;
             second.read_barrier().await?;
-            assert!(["a", "b", "c", "d"]
-                .into_iter()
-                .all(|key| has(&second, key)));
+            assert!(
+                ["a", "b", "c", "d"]
+                    .into_iter()
+                    .all(|key| has(&second, key))
+            );
             assert_eq!(
                 first.state_machine().load().store,
                 second.state_machine().load().store

@@ -3,9 +3,9 @@
 use mpcal_runtime::host;
 use raftkv::settings::Settings;
 
-use super::operator::{file_settings, has, put, scenario, scenario_on, settings, Operator};
-use super::recovery::{read_files, write_files};
 use super::SECOND;
+use super::operator::{Operator, file_settings, has, put, scenario, scenario_on, settings};
+use super::recovery::{read_files, write_files};
 use crate::damage::Files;
 
 /// Returns the settings of `member` in a cluster whose members run on the given `nodes`.

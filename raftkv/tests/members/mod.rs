@@ -279,10 +279,12 @@ fn a_cluster_grows_from_one_member_and_shrinks_to_one() {
                 == 3
         })
         .await;
-        assert!(third
-            .members()
-            .iter()
-            .any(|member| member.id == second.id && member.name == "node2"));
+        assert!(
+            third
+                .members()
+                .iter()
+                .any(|member| member.id == second.id && member.name == "node2")
+        );
         assert_eq!(
             first.add_member(&peer_url(2), true).await,
             Err(ChangeError::UrlInUse)

@@ -4,15 +4,15 @@
 
 use std::path::Path;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use futures_util::future::try_join_all;
 use mpcal_runtime::host::{self, Address};
 use raftkv::settings::{ClientListener, Settings};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::oneshot;
 
-use super::operator::{self, has, peer_url, put, scenario, Operator};
 use super::SECOND;
+use super::operator::{self, Operator, has, peer_url, put, scenario};
 use crate::damage::{self, Damage, Files};
 
 const DATA: &str = "data";
@@ -266,14 +266,18 @@ fn an_old_or_empty_directory_serves_nothing() {
         stop_all(&operator).await;
         write_files(&operator, node, Files::new()).await;
         operator.start(node, settings(node, 3)).await;
-        assert!(refusal(&operator, node)
-            .await?
-            .is_some_and(|reason| reason.contains("has no data")));
+        assert!(
+            refusal(&operator, node)
+                .await?
+                .is_some_and(|reason| reason.contains("has no data"))
+        );
 
         operator.start(node, forced(node)).await;
-        assert!(refusal(&operator, node)
-            .await?
-            .is_some_and(|reason| reason.contains("needs a member's data")));
+        assert!(
+            refusal(&operator, node)
+                .await?
+                .is_some_and(|reason| reason.contains("needs a member's data"))
+        );
         Ok(())
     });
 }
@@ -290,9 +294,11 @@ fn a_forced_cluster_keeps_the_whole_log_and_refuses_its_old_members() {
         }
 
         operator.start(node, settings(node, 3)).await;
-        assert!(refusal(&operator, node)
-            .await?
-            .is_some_and(|reason| reason.contains("Its log ends in term")));
+        assert!(
+            refusal(&operator, node)
+                .await?
+                .is_some_and(|reason| reason.contains("Its log ends in term"))
+        );
 
         // A second forced cluster must not forget the disk that the old members know.
         let mut forced = forced(node);
@@ -346,9 +352,11 @@ fn a_flag_that_is_left_on_does_not_split_a_forced_cluster() {
         let mut confirmed = forced(1);
         confirmed.consensus.replaces_cluster = Some(operator.handle(1).cluster_id());
         operator.start(1, confirmed.clone()).await;
-        assert!(refusal(&operator, 1)
-            .await?
-            .is_some_and(|reason| reason.contains("remove the flag")));
+        assert!(
+            refusal(&operator, 1)
+                .await?
+                .is_some_and(|reason| reason.contains("remove the flag"))
+        );
 
         // After a power cut, the server with the flag starts first.
         stop_all(&operator).await;

@@ -9,8 +9,8 @@ use raftkv::raft::Store;
 use raftkv::settings::Settings;
 
 use super::mistakes::placed;
-use super::operator::{put, seeded_scenario, Operator};
-use super::raft_operator::{self, Roster, Site, Slot, SLOT_COUNT};
+use super::operator::{Operator, put, seeded_scenario};
+use super::raft_operator::{self, Roster, SLOT_COUNT, Site, Slot};
 use super::recovery::{read_files, write_files};
 use crate::damage::Files;
 

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use mpcal_test_support::Campaign;
 
 use crate::batch::{self, BatchRunner};
 use crate::generate::generate;
 use crate::tally::{
-    Record, Tally, DEPLOYMENTS, DIFFERENCES, ERRORS, MACROS, MODELS, REPORTED, RUNS, WARNINGS,
+    DEPLOYMENTS, DIFFERENCES, ERRORS, MACROS, MODELS, REPORTED, RUNS, Record, Tally, WARNINGS,
 };
 
 const MODELS_PER_BATCH: usize = 10;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use mpcal_runtime::deploy::wiring::{ConstantSource, NodeWiring, Wiring};
 use mpcal_runtime::deploy::{Process, ProcessHandle, Result};
-use mpcal_runtime::generated::{identity_of, model_hash, Eval, Identity, Spawn, Value};
+use mpcal_runtime::generated::{Eval, Identity, Spawn, Value, identity_of, model_hash};
 use mpcal_runtime::{Model, VisitVariables};
 
 /// The generated wiring of a model.

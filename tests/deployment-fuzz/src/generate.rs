@@ -8,7 +8,7 @@ mod patterns;
 
 use fastrand::Rng;
 
-use crate::model::{Model, Parameter, Process, BUDGET, JOB_COUNT, LOCALS, LOG, MEMBER};
+use crate::model::{BUDGET, JOB_COUNT, LOCALS, LOG, MEMBER, Model, Parameter, Process};
 
 struct Generator {
     rng: Rng,

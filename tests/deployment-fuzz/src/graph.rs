@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
 
-use anyhow::{anyhow, Result};
+use anyhow::{Result, anyhow};
 use mpcal_check::{Action, ComponentValue, StateVector, System, Worker};
 use mpcal_runtime::value::Value;
 

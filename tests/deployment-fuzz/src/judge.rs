@@ -7,8 +7,8 @@ use std::collections::{BTreeSet, HashSet};
 
 use anyhow::Result;
 use mpcal_check::Worker;
-use mpcal_runtime::value::{Data, Function, Value};
 use mpcal_runtime::Inspection;
+use mpcal_runtime::value::{Data, Function, Value};
 
 use crate::graph::{Graph, StateId, Variables};
 use crate::history::Event;

@@ -23,5 +23,5 @@ pub use mpcal_raft::ReplicatedLog;
 pub use mpcal_runtime::generated;
 
 pub use self::campaign::fuzz;
-pub use self::erased::{wire, Wire};
+pub use self::erased::{Wire, wire};
 pub use self::trial::run_batch;

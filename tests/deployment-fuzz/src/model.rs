@@ -193,11 +193,7 @@ impl Process {
 
 impl Parameter {
     fn index(&self) -> &'static str {
-        if self.is_indexed {
-            "[_]"
-        } else {
-            ""
-        }
+        if self.is_indexed { "[_]" } else { "" }
     }
 }
 

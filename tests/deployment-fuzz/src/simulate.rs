@@ -14,8 +14,8 @@ use parking_lot::Mutex;
 use tokio::time::sleep;
 
 use crate::erased::{AnyModel, FirstProcess, Wire};
-use crate::history::{has_terminated, Event, Recorder};
-use crate::model::{Model, LOG};
+use crate::history::{Event, Recorder, has_terminated};
+use crate::model::{LOG, Model};
 
 const SECOND: Duration = Duration::from_secs(1);
 

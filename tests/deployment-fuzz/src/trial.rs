@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{anyhow, ensure, Context, Result};
+use anyhow::{Context, Result, anyhow, ensure};
 use mpcal_check::{Interpreted, Specification, SpecificationOptions, System, Worker};
 use mpcal_compiler::{Source, SpecCompilation, SpecOptions};
 use mpcal_runtime::deploy::Cluster;
@@ -11,10 +11,10 @@ use crate::erased::Wire;
 use crate::generate::generate;
 use crate::graph::Graph;
 use crate::history::Event;
-use crate::judge::{judge, Difference, Verdict};
-use crate::model::{configuration, library, Model, JOB_COUNT};
-use crate::simulate::{layouts, simulate, Schedule};
-use crate::tally::{Record, DEPLOYMENTS, DIFFERENCES, ERRORS, RUNS};
+use crate::judge::{Difference, Verdict, judge};
+use crate::model::{JOB_COUNT, Model, configuration, library};
+use crate::simulate::{Schedule, layouts, simulate};
+use crate::tally::{DEPLOYMENTS, DIFFERENCES, ERRORS, RUNS, Record};
 
 const RUNS_PER_DEPLOYMENT: u64 = 5;
 

@@ -6,14 +6,14 @@
 
 use std::alloc::System;
 use std::io;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use mpcal_compiler::{Compilation, Options, Source};
 use mpcal_runtime::generated::visit_count;
 use mpcal_runtime::wal::{Storage, Wal};
 use mpcal_runtime::{Archetype, Outcome, Stepper};
-use stats_alloc::{StatsAlloc, INSTRUMENTED_SYSTEM};
+use stats_alloc::{INSTRUMENTED_SYSTEM, StatsAlloc};
 
 mod first {
     mpcal_runtime::include_model!("costs");
@@ -46,8 +46,7 @@ const MEASURES: [(&str, usize); 3] = [
 ];
 
 /// The operators whose result is not linear in their operands.
-const UNMEASURED: &str =
-    "Choices Injection Surjection Bijection ExistsInjection ExistsSurjection ExistsBijection \
+const UNMEASURED: &str = "Choices Injection Surjection Bijection ExistsInjection ExistsSurjection ExistsBijection \
                           SetToSeqs SetToAllKPermutations TupleOf SeqOf BoundedSeq SubSeqs";
 
 struct CountingStorage(Arc<AtomicUsize>);

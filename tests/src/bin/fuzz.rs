@@ -8,8 +8,8 @@ use std::fs;
 use std::process::ExitCode;
 
 use mpcal_test_support::Campaign;
-use mpcal_tests::fuzz::{compare, shrink, FuzzReport, InputKind};
-use mpcal_tests::{root, Tools};
+use mpcal_tests::fuzz::{FuzzReport, InputKind, compare, shrink};
+use mpcal_tests::{Tools, root};
 
 fn main() -> ExitCode {
     let mut arguments = args();
@@ -43,7 +43,9 @@ fn main() -> ExitCode {
     if total.different.is_empty() {
         ExitCode::SUCCESS
     } else {
-        println!("the shrunk inputs are in target/fuzz: add each to tests/fixtures together with the fix");
+        println!(
+            "the shrunk inputs are in target/fuzz: add each to tests/fixtures together with the fix"
+        );
         ExitCode::FAILURE
     }
 }

@@ -11,7 +11,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use mpcal_runtime::conformance::commit;
-use mpcal_runtime::resource::{output, Durable, Replicated, ReplicatedConfig, ReplicatedSet};
+use mpcal_runtime::resource::{Durable, Replicated, ReplicatedConfig, ReplicatedSet, output};
 use mpcal_runtime::wal::{Wal, WalConfig};
 use mpcal_runtime::{Abort, MappingMacro, Section, StepResult};
 use tokio::net::TcpListener;

@@ -11,7 +11,7 @@ use std::fmt::Write;
 use std::process::Command;
 
 use mpcal_compiler::eval::{Process, Program, Successors};
-use mpcal_compiler::{with_stack, Compilation};
+use mpcal_compiler::{Compilation, with_stack};
 
 pub use self::cases::Case;
 use super::FuzzOutcome;

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::process::{self, Command};
 use std::{env, fs};
 
-use crate::{free_address, CommandExt, Process};
+use crate::{CommandExt, Process, free_address};
 
 /// Nodes, numbered from 0, and a directory. Dropping the cluster kills the nodes and removes the directory.
 pub struct Cluster {

@@ -1,8 +1,7 @@
 //! Edits of TLC configuration files.
 
 /// The starts of the keywords that can follow the properties in a configuration.
-const KEYWORDS: &str =
-    "ACTION_CONSTRAINT ALIAS CHECK_DEADLOCK CONSTANT CONSTRAINT INIT INVARIANT NEXT POSTCONDITION SPECIFICATION SYMMETRY VIEW";
+const KEYWORDS: &str = "ACTION_CONSTRAINT ALIAS CHECK_DEADLOCK CONSTANT CONSTRAINT INIT INVARIANT NEXT POSTCONDITION SPECIFICATION SYMMETRY VIEW";
 
 /// Returns a configuration without its `PROPERTY` entries. Line comments stay, because they can hold annotations.
 pub fn without_properties(text: &str) -> String {

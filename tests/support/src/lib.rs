@@ -13,12 +13,12 @@ mod process;
 mod random;
 mod releases;
 
-pub use self::campaign::{env_number, Campaign};
+pub use self::campaign::{Campaign, env_number};
 pub use self::cluster::Cluster;
-pub use self::command::{command, executable, java, mpcal_build, text, CommandExt, OutputExt};
+pub use self::command::{CommandExt, OutputExt, command, executable, java, mpcal_build, text};
 pub use self::configuration::without_properties;
 pub use self::generator::{Generator, Grammar, Shape};
 pub use self::ports::{free_address, free_port, free_ports};
-pub use self::process::{forward_lines, signal, wait_until, Process};
+pub use self::process::{Process, forward_lines, signal, wait_until};
 pub use self::random::RandomSource;
 pub use self::releases::Releases;

@@ -4,18 +4,18 @@
 use std::collections::{BTreeSet, HashMap};
 use std::fs;
 
-use mpcal_check::trace::{validate_run, Recording, StepId, Validation, ValidationOptions, Verdict};
 use mpcal_check::Interpreted;
+use mpcal_check::trace::{Recording, StepId, Validation, ValidationOptions, Verdict, validate_run};
 use mpcal_compiler::eval::{Program, Transition};
 use mpcal_compiler::{Compilation, Options, Source};
 use mpcal_runtime::resource::Shared;
-use mpcal_runtime::value::steps::{Cause, Digest, Merge, MessageId, ReplicaVersion, HEAD_4};
+use mpcal_runtime::value::steps::{Cause, Digest, HEAD_4, Merge, MessageId, ReplicaVersion};
 use mpcal_runtime::value::{Seq, Value};
 use mpcal_runtime::{Archetype, Node, Resource, Section, StepLog, StepResult};
 use mpcal_test_support::{CommandExt, OutputExt};
-use mpcal_tests::expressions::{expression, NAMES};
+use mpcal_tests::expressions::{NAMES, expression};
 use mpcal_tests::programs::{base_port, command};
-use mpcal_tests::recorded::{log_of, read, write, LoggedStep, Record, StepSpec};
+use mpcal_tests::recorded::{LoggedStep, Record, StepSpec, log_of, read, write};
 use mpcal_tests::tier::scale;
 use mpcal_tests::{example_directory, files, fixtures, mpcal_build, text};
 
@@ -155,14 +155,23 @@ fn a_mismatch_names_the_read_or_guard_and_its_line() {
     let receive = |n| step("A", 1, &[("net", false, n)]);
     let reset = step("A", 1, &[("x", false, 3), ("x", true, 0)]);
     for (steps, expected) in [
-        (vec![send(1), send(2), send(3)], "m.tla:8: the guard `n < 2` is false"),
-        (vec![send(1), receive(2)], "m.tla:9: a read of net = 2 was recorded, but the mapping macro Link yields 1"),
+        (
+            vec![send(1), send(2), send(3)],
+            "m.tla:8: the guard `n < 2` is false",
+        ),
+        (
+            vec![send(1), receive(2)],
+            "m.tla:9: a read of net = 2 was recorded, but the mapping macro Link yields 1",
+        ),
         (
             vec![receive(1)],
             "m.tla:9: a read of net = 1 was recorded, but the mapping macro Link blocks, because the guard \
              `$variable # <<>>` at m.tla:5 is false",
         ),
-        (vec![reset.clone()], "m.tla:10: a read of x = 3 was recorded, where 0 is read in the model"),
+        (
+            vec![reset.clone()],
+            "m.tla:10: a read of x = 3 was recorded, where 0 is read in the model",
+        ),
     ] {
         match validate(block, &log_of(&steps), &[], 1_000).verdict {
             Verdict::Unexplained(divergence) => assert_eq!(divergence.next[0].why, expected),
@@ -179,8 +188,7 @@ fn a_mismatch_names_the_read_or_guard_and_its_line() {
 
 #[test]
 fn a_write_to_another_element_is_a_mismatch() {
-    let block =
-        "archetype A(ref f[_]) { go: f[2] := 5; } variables f = <<0, 0>>; process (a = 1) == instance A(ref f[_]);";
+    let block = "archetype A(ref f[_]) { go: f[2] := 5; } variables f = <<0, 0>>; process (a = 1) == instance A(ref f[_]);";
     let log = |index, value| {
         log_of(&[(
             "A",
@@ -191,9 +199,11 @@ fn a_write_to_another_element_is_a_mismatch() {
     };
     assert!(is_valid(&validate(block, &log(2, 5), &[], 100)));
     match validate(block, &log(1, 0), &[], 100).verdict {
-        Verdict::Unexplained(divergence) => assert!(divergence.next[0]
-            .why
-            .contains("the model writes f[2], but")),
+        Verdict::Unexplained(divergence) => assert!(
+            divergence.next[0]
+                .why
+                .contains("the model writes f[2], but")
+        ),
         other => panic!("{other:?}"),
     }
 }

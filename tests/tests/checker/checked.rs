@@ -6,10 +6,10 @@ use std::fs;
 use std::panic::AssertUnwindSafe;
 use std::time::Duration;
 
-use mpcal_check::{checker, replay, Failure, Replayed, Report, Verdict, Walks};
+use mpcal_check::{Failure, Replayed, Report, Verdict, Walks, checker, replay};
 use mpcal_test_support::{CommandExt, OutputExt};
 use mpcal_tests::{
-    check_blessed, depth_matches_tlc, fixtures, mpcal_build, released_example, sizes, Tools,
+    Tools, check_blessed, depth_matches_tlc, fixtures, mpcal_build, released_example, sizes,
 };
 
 include!(concat!(env!("OUT_DIR"), "/examples.rs"));
@@ -241,9 +241,11 @@ fn an_incomplete_search_is_reported() {
     assert!(report.incomplete && report.distinct < 1000, "{report}");
     let panic = std::panic::catch_unwind(AssertUnwindSafe(|| report.expect_no_violation()))
         .expect_err("an incomplete search panics");
-    assert!(panic
-        .downcast_ref::<String>()
-        .is_some_and(|message| message.starts_with("not every state was explored")));
+    assert!(
+        panic
+            .downcast_ref::<String>()
+            .is_some_and(|message| message.starts_with("not every state was explored"))
+    );
     let report = checker()
         .max_states(3)
         .run()

@@ -10,7 +10,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 use mpcal_test_support::CommandExt;
-use mpcal_tests::page::{list, Page};
+use mpcal_tests::page::{Page, list};
 use mpcal_tests::{mpcal_build, root, text};
 use serde_json::json;
 
@@ -193,8 +193,9 @@ fn variables_of_tail_calling_procedures_cannot_be_checked() {
     let block =
         "variables x = 0; procedure F(u) { f: call G(); return; } procedure G() { g: return; }
         process (p = 1) { a: call F(7); b: x := 1; }";
-    let model =
-        format!("---- MODULE m ----\nEXTENDS Sequences\n(* --mpcal M {{ {block} }} *)\nP == x = 1 => u[1] # 7\n====\n");
+    let model = format!(
+        "---- MODULE m ----\nEXTENDS Sequences\n(* --mpcal M {{ {block} }} *)\nP == x = 1 => u[1] # 7\n====\n"
+    );
     fs::write(directory.path().join("m.tla"), model).expect("the file can be written");
     fs::write(directory.path().join("m.cfg"), "INVARIANT P").expect("the file can be written");
     let output = text(

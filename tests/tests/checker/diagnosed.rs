@@ -4,7 +4,7 @@ use std::fs;
 
 use mpcal_test_support::CommandExt;
 use mpcal_tests::{mpcal_build, root, text};
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 /// A module `m` in a directory of its own. Its `body` starts on line 3.
 struct Module(tempfile::TempDir);

@@ -11,8 +11,8 @@ use mpcal_tests::checkers::Checkers;
 use mpcal_tests::tier::sample;
 use mpcal_tests::twice::Verdict;
 use mpcal_tests::{
-    copy_of_models, corpus_seconds, examples, files, fixtures, models, mpcal_build, name,
-    required_path, root, Tools,
+    Tools, copy_of_models, corpus_seconds, examples, files, fixtures, models, mpcal_build, name,
+    required_path, root,
 };
 
 /// The models that are compared if `ALL_STATES` is not set. CI compares a sample of them.

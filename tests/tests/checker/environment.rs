@@ -8,7 +8,7 @@ use std::path::Path;
 use mpcal_test_support::CommandExt;
 use mpcal_tests::fixture::Fixture;
 use mpcal_tests::tier::sample;
-use mpcal_tests::{copy_of_models, distinct_states, fixtures, mpcal_build, text, Tools};
+use mpcal_tests::{Tools, copy_of_models, distinct_states, fixtures, mpcal_build, text};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -91,9 +91,11 @@ fn tlc_confirms_the_expectations_on_both_translations() {
         for command in ["pluscal", "tla"] {
             let directory = workspace();
             let file = format!("{}.tla", fixture.name);
-            assert!(mpcal(directory.path(), &format!("{command} {file}"))
-                .status
-                .success());
+            assert!(
+                mpcal(directory.path(), &format!("{command} {file}"))
+                    .status
+                    .success()
+            );
             if command == "pluscal" {
                 tools.translate(directory.path(), &file);
             }

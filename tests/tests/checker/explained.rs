@@ -6,10 +6,10 @@
 use std::fs;
 use std::time::Duration;
 
-use mpcal_check::linearizability::{linearize, Object, Operation, Verdict};
+use mpcal_check::linearizability::{Object, Operation, Verdict, linearize};
 use mpcal_runtime::value::Value;
 use mpcal_test_support::{CommandExt, OutputExt};
-use mpcal_tests::recorded::{log_of, write, Record, StepSpec};
+use mpcal_tests::recorded::{Record, StepSpec, log_of, write};
 use mpcal_tests::{fixtures, mpcal_build, text};
 
 /// Each log is valid, and becomes invalid when a value in its last step is changed.
@@ -99,8 +99,9 @@ fn hard_logs_are_validated_correctly() {
     let mut failed = String::new();
     for (description, block, steps) in cases {
         let directory = tempfile::tempdir().expect("a directory can be made");
-        let model =
-            format!("---- MODULE m ----\nEXTENDS Integers, Sequences\n(*\n--mpcal m {{\n{block}\n}}\n*)\n====\n");
+        let model = format!(
+            "---- MODULE m ----\nEXTENDS Integers, Sequences\n(*\n--mpcal m {{\n{block}\n}}\n*)\n====\n"
+        );
         fs::write(directory.path().join("m.tla"), model).expect("the file can be written");
         let check = |steps: &[StepSpec]| {
             write(&directory.path().join("1.steps"), &log_of(steps));
@@ -131,7 +132,9 @@ fn hard_logs_are_validated_correctly() {
 /// `logs` holds the name and contents of each log file.
 fn check(block: &str, logs: &[(&str, &str)], extra_arguments: &[&str]) -> (Option<i32>, String) {
     let directory = tempfile::tempdir().expect("a directory can be made");
-    let model = format!("---- MODULE m ----\nEXTENDS Integers, Sequences\n(*\n--mpcal m {{\n{block}\n}}\n*)\n====\n");
+    let model = format!(
+        "---- MODULE m ----\nEXTENDS Integers, Sequences\n(*\n--mpcal m {{\n{block}\n}}\n*)\n====\n"
+    );
     for (file, text) in [("m.tla", &*model)].iter().chain(logs) {
         fs::write(directory.path().join(file), text).expect("the file can be written");
     }

@@ -7,7 +7,7 @@
 use std::collections::HashMap;
 
 use mpcal_build::Config;
-use mpcal_check::{checker, Verdict};
+use mpcal_check::{Verdict, checker};
 use mpcal_tests::generate;
 use mpcal_tests::plain::Plain;
 use mpcal_tests::tier::scale;

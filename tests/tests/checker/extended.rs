@@ -6,7 +6,7 @@ use std::path::Path;
 
 use mpcal_test_support::{CommandExt, OutputExt};
 use mpcal_tests::tier::{is_nightly, is_sampled};
-use mpcal_tests::{copy_of_models, fixtures, mpcal_build, Tools};
+use mpcal_tests::{Tools, copy_of_models, fixtures, mpcal_build};
 
 /// The properties that TLC 2.15 cannot check, because it accepts only constants as arguments of a temporal formula.
 const BEYOND_TLC: [&str; 3] = ["HoldsPassed", "FailsPassed", "FailsEither"];

@@ -2,12 +2,12 @@
 //! correctly.
 
 use std::collections::BTreeMap;
-use std::future::{pending, Future};
+use std::future::{Future, pending};
 use std::io;
 use std::net::SocketAddr;
-use std::panic::{catch_unwind, AssertUnwindSafe};
-use std::sync::atomic::{AtomicU8, Ordering};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::Duration;
 
 use mpcal_check::simulation::{self, Failure, Fault, Faults, Run, Simulation, World};
@@ -16,7 +16,7 @@ use mpcal_runtime::resource::{Durable, FailureDetector, SwimConfig};
 use mpcal_runtime::wal::{Wal, WalConfig};
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::time::{sleep, Instant};
+use tokio::time::{Instant, sleep};
 
 const SECOND: Duration = Duration::from_secs(1);
 

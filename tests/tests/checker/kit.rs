@@ -11,13 +11,13 @@ use std::time::Duration;
 use mpcal_check::kit::{RefinementSummary, RefinementTest};
 use mpcal_runtime::host::Listener;
 use mpcal_runtime::resource::{
-    input, output, AddWinsSet, CrdtConfig, Delivery, Dummy, FailureDetector, FailureDetectorConfig,
-    Family, Input, MailboxConfig, Mailboxes, Monitor, Output, Replica,
+    AddWinsSet, CrdtConfig, Delivery, Dummy, FailureDetector, FailureDetectorConfig, Family, Input,
+    MailboxConfig, Mailboxes, Monitor, Output, Replica, input, output,
 };
 use mpcal_runtime::value::{Data, Str};
 use mpcal_runtime::wal::{Wal, WalConfig};
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use crate::checked::{dqueue, locksvc, proxy, shopcart, transfers};
 use mpcal_tests::tier::scale;

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use mpcal_check::linearizability::{linearize, partition, Explained, Object, Operation, Verdict};
+use mpcal_check::linearizability::{Explained, Object, Operation, Verdict, linearize, partition};
 use mpcal_test_support::RandomSource;
 use todc_utils::linearizability::history::History;
 use todc_utils::{Action, Specification, WGLChecker};

@@ -7,11 +7,11 @@ use std::process::Stdio;
 
 use mpcal_test_support::{CommandExt, Process};
 use mpcal_tests::mpcal_build;
-use mpcal_tests::page::{list, Page};
-use serde_json::{json, Value};
+use mpcal_tests::page::{Page, list};
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::pages::{module, CLOCK};
+use crate::pages::{CLOCK, module};
 
 struct Explorer {
     _server: Process,
@@ -146,20 +146,24 @@ fn steps_are_taken_undone_and_repeated_after_a_save() {
     }
 
     explorer.save("total + 1", "total + unknown");
-    assert!(explorer.page.0["live"]["diagnostics"]
-        .as_str()
-        .unwrap()
-        .contains("unknown"));
+    assert!(
+        explorer.page.0["live"]["diagnostics"]
+            .as_str()
+            .unwrap()
+            .contains("unknown")
+    );
     assert_eq!(explorer.page.values("total"), [0, 1, 1, 2]);
     assert_eq!(explorer.evaluate(3, "total"), json!({ "value": 2 }));
 
     // The first step now violates the invariant, so the others are impossible until the next save.
     explorer.save("unknown", "100");
     assert_eq!(explorer.page.values("total"), [0, 100]);
-    assert!(explorer.page.0["live"]["notice"]
-        .as_str()
-        .unwrap()
-        .contains("step 3, W(2) takes add, is no longer"));
+    assert!(
+        explorer.page.0["live"]["notice"]
+            .as_str()
+            .unwrap()
+            .contains("step 3, W(2) takes add, is no longer")
+    );
     assert!(!list(&explorer.page.0["outcome"]["explanation"]).is_empty());
     explorer.save("100", "5");
     assert_eq!(explorer.page.values("total"), [0, 5, 5, 10]);

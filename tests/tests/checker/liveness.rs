@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use mpcal_check::liveness::{violated, Formula, Lasso, Property};
+use mpcal_check::liveness::{Formula, Lasso, Property, violated};
 use mpcal_check::{
     Action, Component, ComponentValue, Failure, Fairness, Graph, Report, StateStatus, StateVector,
     System, Verdict, Worker,
@@ -11,7 +11,7 @@ use mpcal_check::{
 use mpcal_runtime::value::{EvalError, Value};
 use mpcal_test_support::{CommandExt, RandomSource};
 use mpcal_tests::tier::{is_nightly, is_sampled, scale};
-use mpcal_tests::{fixtures, mpcal_build, Tools};
+use mpcal_tests::{Tools, fixtures, mpcal_build};
 
 include!(concat!(env!("OUT_DIR"), "/liveness.rs"));
 
@@ -329,7 +329,8 @@ fn random_systems_have_the_verdicts_of_tlc(tools: Option<&Tools>) {
         }
     }
     println!(
-        "{violations} of {} properties are violated, {stuttering} by stuttering; TLC agrees on {compared} of the verdicts", 8 * systems
+        "{violations} of {} properties are violated, {stuttering} by stuttering; TLC agrees on {compared} of the verdicts",
+        8 * systems
     );
     assert!(
         (systems..7 * systems).contains(&violations)

@@ -9,7 +9,7 @@ use mpcal_check::{Interpreted, SearchOptions, Verdict};
 use mpcal_runtime::resource::{Family, Shared};
 use mpcal_runtime::{Error, MappingMacro, Node, PlainVariable, Section, StepResult};
 use mpcal_tests::fixtures;
-use mpcal_tests::page::{list, Page};
+use mpcal_tests::page::{Page, list};
 
 use self::model::{Worker, WorkerParameters};
 

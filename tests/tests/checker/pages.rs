@@ -7,13 +7,13 @@ use std::path::Path;
 use std::time::Duration;
 
 use mpcal_check::simulation::{Fault, Faults};
+use mpcal_runtime::Error;
 use mpcal_runtime::host::Listener;
 use mpcal_runtime::resource::MailboxConfig;
 use mpcal_runtime::value::Value;
-use mpcal_runtime::Error;
 use mpcal_test_support::CommandExt;
-use mpcal_tests::page::{list, Page};
-use mpcal_tests::recorded::{log_of, write, StepSpec};
+use mpcal_tests::page::{Page, list};
+use mpcal_tests::recorded::{StepSpec, log_of, write};
 use mpcal_tests::{mpcal_build, pair, text};
 use mpcal_view::{Json, Origin, Outcome, OutcomeKind, Run, Step};
 use serde_json::json;
@@ -73,12 +73,14 @@ fn a_counterexample_has_lanes_arrows_branches_and_the_false_conjunct() {
             .map(|branch| branch["text"].clone())
             .collect();
         assert_eq!(branches, ["either: branch 2 of 2", "m.n > 0 is TRUE"]);
-        assert!(page
-            .text(&step["branches"][0]["span"])
-            .starts_with("if (m.n > 0)"));
-        assert!(page
-            .text(&step["branches"][1]["span"])
-            .starts_with("seen := m.n"));
+        assert!(
+            page.text(&step["branches"][0]["span"])
+                .starts_with("if (m.n > 0)")
+        );
+        assert!(
+            page.text(&step["branches"][1]["span"])
+                .starts_with("seen := m.n")
+        );
         assert_eq!(page.text(&step["branches"][1]["condition"]), "m.n > 0");
         let section = page.text(&page.0["labels"][1]["span"]);
         assert!(
@@ -89,9 +91,11 @@ fn a_counterexample_has_lanes_arrows_branches_and_the_false_conjunct() {
         );
         let reasons = list(&page.0["outcome"]["explanation"]);
         assert_eq!(page.text(&reasons.last().unwrap()["span"]), "seen # n");
-        assert!(reasons
-            .iter()
-            .any(|reason| list(&reason["bindings"]).contains(&json!(["n", 1]))));
+        assert!(
+            reasons
+                .iter()
+                .any(|reason| list(&reason["bindings"]).contains(&json!(["n", 1])))
+        );
     }
     let (page, _) = page(&directory, "verify --as-tla m.tla", "");
     assert_eq!(page.messages(), ["Process 1 -> Process 2: ping n=1"]);
@@ -194,18 +198,48 @@ fn a_lost_message_is_marked() {
 fn arrows_are_found_in_every_kind_of_mailbox() {
     let record = r#"[type |-> "go"]"#;
     for (initial, read, write, message, label) in [
-        ("<<>>", "await $variable # <<>>; with (m = Head($variable)) { $variable := Tail($variable); yield m; };",
-         "yield Append($variable, $value);", "1", "1"),
-        ("{}", r"with (m \in $variable) { $variable := $variable \ {m}; yield m; };",
-         r"yield $variable \cup {$value};", "<<7, 8>>", "<<7, 8>>"),
-        ("{}", r"with (m \in $variable) { yield m; };", r"yield $variable \cup {$value};", record, "go"),
-        ("EmptyBag", r"with (m \in BagToSet($variable)) { $variable := $variable (-) SetToBag({m}); yield m; };",
-         "yield $variable (+) SetToBag({$value});", "3", "3"),
-        ("EmptyBag", r"with (m \in BagToSet($variable)) { $variable := $variable (-) SetToBag({m}); yield m; };",
-         "yield $variable (+) SetToBag({$value});", record, "go"),
-        ("[queue |-> <<>>, up |-> TRUE]",
-         "await $variable.queue # <<>>; with (m = Head($variable.queue)) { $variable.queue := Tail($variable.queue); yield m; };",
-         "yield [$variable EXCEPT !.queue = Append(@, $value)];", record, "go"),
+        (
+            "<<>>",
+            "await $variable # <<>>; with (m = Head($variable)) { $variable := Tail($variable); yield m; };",
+            "yield Append($variable, $value);",
+            "1",
+            "1",
+        ),
+        (
+            "{}",
+            r"with (m \in $variable) { $variable := $variable \ {m}; yield m; };",
+            r"yield $variable \cup {$value};",
+            "<<7, 8>>",
+            "<<7, 8>>",
+        ),
+        (
+            "{}",
+            r"with (m \in $variable) { yield m; };",
+            r"yield $variable \cup {$value};",
+            record,
+            "go",
+        ),
+        (
+            "EmptyBag",
+            r"with (m \in BagToSet($variable)) { $variable := $variable (-) SetToBag({m}); yield m; };",
+            "yield $variable (+) SetToBag({$value});",
+            "3",
+            "3",
+        ),
+        (
+            "EmptyBag",
+            r"with (m \in BagToSet($variable)) { $variable := $variable (-) SetToBag({m}); yield m; };",
+            "yield $variable (+) SetToBag({$value});",
+            record,
+            "go",
+        ),
+        (
+            "[queue |-> <<>>, up |-> TRUE]",
+            "await $variable.queue # <<>>; with (m = Head($variable.queue)) { $variable.queue := Tail($variable.queue); yield m; };",
+            "yield [$variable EXCEPT !.queue = Append(@, $value)];",
+            record,
+            "go",
+        ),
     ] {
         let model = format!(
             "(* --mpcal m {{
@@ -218,7 +252,11 @@ fn arrows_are_found_in_every_kind_of_mailbox() {
              }} *)"
         );
         let (page, _) = page(&module(&model, ""), "verify m.tla", "");
-        assert_eq!(page.messages(), [format!("A(1) -> B(2): {label}")], "{initial} {read}");
+        assert_eq!(
+            page.messages(),
+            [format!("A(1) -> B(2): {label}")],
+            "{initial} {read}"
+        );
     }
 }
 
@@ -286,12 +324,14 @@ fn a_plain_specification_has_a_timeline_with_its_cycle() {
         cycle.text(&cycle.0["outcome"]["span"]),
         "Stops == <>[](hour = 0)"
     );
-    assert!(cycle
-        .text(&cycle.0["labels"][0]["span"])
-        .contains("hour' = (hour + 1) % 3"));
+    assert!(
+        cycle
+            .text(&cycle.0["labels"][0]["span"])
+            .contains("hour' = (hour + 1) % 3")
+    );
     fs::write(directory.path().join("m.cfg"), "SPECIFICATION Spec").unwrap();
     assert_eq!(
-        page(&directory, "verify m.tla", "").0 .0["outcome"]["kind"],
+        page(&directory, "verify m.tla", "").0.0["outcome"]["kind"],
         "ok"
     );
 }
@@ -299,12 +339,18 @@ fn a_plain_specification_has_a_timeline_with_its_cycle() {
 #[test]
 fn tlcs_counterexample_is_shown_in_terms_of_the_model() {
     let state = |net: &str, seen: u8, [client, server]: [&str; 2]| {
-        format!("/\\ net = {net}\n/\\ seen = {seen}\n/\\ losses = 1\n/\\ pc = <<\"{client}\", \"{server}\">>\n\n")
+        format!(
+            "/\\ net = {net}\n/\\ seen = {seen}\n/\\ losses = 1\n/\\ pc = <<\"{client}\", \"{server}\">>\n\n"
+        )
     };
     let output = format!(
         "Error: Invariant Unseen is violated.\nState 1: <Initial predicate>\n{}State 2: <ask line 1>\n{}State 3: <serve line 1>\n{}",
         state("<<<<>>, <<>>>>", 0, ["ask", "serve"]),
-        state("<< <<>>,\n   (1 :> <<[type |-> \"ping\", n |-> 1]>>) >>", 0, ["Done", "serve"]),
+        state(
+            "<< <<>>,\n   (1 :> <<[type |-> \"ping\", n |-> 1]>>) >>",
+            0,
+            ["Done", "serve"]
+        ),
         state("<<<<>>, <<>>>>", 1, ["Done", "rest"]),
     );
     let directory = module(PING, "INVARIANT Unseen");

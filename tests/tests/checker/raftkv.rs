@@ -11,7 +11,7 @@ use std::time::Instant;
 use mpcal_test_support::{CommandExt, OutputExt};
 use mpcal_tests::checkers::assert_reduce_agrees;
 use mpcal_tests::tier::{is_nightly, scale};
-use mpcal_tests::{copy_of_models, files, mpcal_build, root, Tools};
+use mpcal_tests::{Tools, copy_of_models, files, mpcal_build, root};
 use serde_json::Value;
 
 /// A bug that is injected into the model by replacing a piece of its text.
@@ -508,7 +508,9 @@ fn random_walks_find_no_bug_with_a_lost_disk_and_all_commands() {
 fn assert_walks_pass(config: &str) {
     let seed = std::env::var("SEED").unwrap_or_else(|_| "0".to_owned());
     let walk_count = scale(100, 20_000);
-    let flags = format!("--simulate --threads 2 --seed {seed} --walks {walk_count} --config simulation/{config}.cfg");
+    let flags = format!(
+        "--simulate --threads 2 --seed {seed} --walks {walk_count} --config simulation/{config}.cfg"
+    );
 
     let output = mpcal_build(&format!("verify --include . {MEMBERS}"))
         .args(flags.split(' '))

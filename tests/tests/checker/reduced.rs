@@ -6,7 +6,7 @@ use std::path::Path;
 
 use mpcal_test_support::{CommandExt, OutputExt, RandomSource};
 use mpcal_tests::tier::{is_sampled, scale};
-use mpcal_tests::{generate, mpcal_build, sizes, text, Tools};
+use mpcal_tests::{Tools, generate, mpcal_build, sizes, text};
 use serde_json::Value;
 
 const MODEL: &str = r"---- MODULE reduced ----
@@ -226,8 +226,7 @@ fn constraints_on_random_models_match_tlc() {
         let file = format!("{name}.tla");
         println!("seed {seed}:\n{constrained}");
         translate(directory.path(), &file, &constrained);
-        let config =
-            "SPECIFICATION Spec\nCONSTANT defaultInitValue = defaultInitValue\nCONSTRAINT C\nACTION_CONSTRAINT A\n";
+        let config = "SPECIFICATION Spec\nCONSTANT defaultInitValue = defaultInitValue\nCONSTRAINT C\nACTION_CONSTRAINT A\n";
         for more in ["", "INVARIANT I\n"] {
             let verdict =
                 check_with_both(&tools, directory.path(), &file, &format!("{config}{more}"));

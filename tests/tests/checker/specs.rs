@@ -8,9 +8,9 @@ use std::path::{Path, PathBuf};
 use mpcal_check::{
     Failure, SearchOptions, SetupError, Specification, SpecificationOptions, Verdict,
 };
-use mpcal_compiler::{with_stack, Source, SpecCompilation, SpecOptions};
+use mpcal_compiler::{Source, SpecCompilation, SpecOptions, with_stack};
 use mpcal_tests::tier::sample;
-use mpcal_tests::{copy_of_models, distinct_states, files, fixtures, name, Tools};
+use mpcal_tests::{Tools, copy_of_models, distinct_states, files, fixtures, name};
 
 /// A class of TLC's exit codes, with the number of distinct states if the class is `success`.
 type Outcome = (&'static str, Option<u64>);

@@ -5,13 +5,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use mpcal_runtime::value::steps::HEAD;
 use mpcal_runtime::value::Value;
+use mpcal_runtime::value::steps::HEAD;
 use mpcal_test_support::{CommandExt, OutputExt};
 use mpcal_tests::programs::{base_port, command, executables};
-use mpcal_tests::recorded::{log, read, write, Access, LoggedStep, Record};
+use mpcal_tests::recorded::{Access, LoggedStep, Record, log, read, write};
 use mpcal_tests::tier::{sample, scale};
-use mpcal_tests::{example_directory, files, mpcal_build, root, text, Tools};
+use mpcal_tests::{Tools, example_directory, files, mpcal_build, root, text};
 
 /// A run of an example, with the settings that are needed to validate its step logs.
 struct Run {
@@ -70,7 +70,12 @@ const RUNS: &[Run] = &[
         steps: 500,
         ..RUN
     },
-    Run { example: "echo", constants: "NumCallers = 3 Rounds = 1000", steps: 9000, ..RUN },
+    Run {
+        example: "echo",
+        constants: "NumCallers = 3 Rounds = 1000",
+        steps: 9000,
+        ..RUN
+    },
     // One node is Byzantine.
     Run {
         example: "bracha",

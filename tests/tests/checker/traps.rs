@@ -4,7 +4,7 @@
 use std::fs;
 
 use mpcal_test_support::{CommandExt, OutputExt};
-use mpcal_tests::{mpcal_build, Tools};
+use mpcal_tests::{Tools, mpcal_build};
 
 /// Creates a directory with `m.tla`, made of an MPCal block and definitions, and its configuration `m.cfg`.
 pub fn module(block: &str, definitions: &str, config: &str) -> tempfile::TempDir {
@@ -87,8 +87,7 @@ fn fairness_is_evaluated_per_cycle_not_per_component(tools: Option<&Tools>) {
 mpcal_tests::test_with_tlc!(fairness_is_evaluated_per_cycle_not_per_component);
 
 fn quantified_fairness_is_fair_to_each_process(tools: Option<&Tools>) {
-    let block =
-        "variable x = [i \\in 1..2 |-> 0]; process (p \\in 1..2) { a: while (TRUE) { x[self] := 1 - x[self]; } }";
+    let block = "variable x = [i \\in 1..2 |-> 0]; process (p \\in 1..2) { a: while (TRUE) { x[self] := 1 - x[self]; } }";
     assert!(holds(
         tools,
         block,
@@ -113,9 +112,11 @@ mpcal_tests::test_with_tlc!(always_eventually_differs_from_eventually_always);
 
 fn a_sequence_is_the_function_on_its_indices(tools: Option<&Tools>) {
     let block = "variable x = <<>>; process (p = 1) { a: either { x := [i \\in 1..2 |-> i]; } or { x := <<1, 2>>; } }";
-    assert!(mpcal(&module(block, "", ""), "verify")
-        .1
-        .contains(" 2 distinct"));
+    assert!(
+        mpcal(&module(block, "", ""), "verify")
+            .1
+            .contains(" 2 distinct")
+    );
     assert!(!holds(
         tools,
         &block.replace("<<1, 2>>", "<<>>"),

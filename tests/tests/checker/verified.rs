@@ -11,10 +11,10 @@ use std::time::{Duration, Instant};
 use mpcal_test_support::CommandExt;
 use mpcal_tests::tier::{is_nightly, is_sampled, sample, scale};
 use mpcal_tests::{
-    copy_of_models, depth_matches_tlc, files, fixtures, mpcal_build, name, root, sizes, text, Tools,
+    Tools, copy_of_models, depth_matches_tlc, files, fixtures, mpcal_build, name, root, sizes, text,
 };
 use parking_lot::Mutex;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 /// The time limit in seconds for one run of TLC. A configuration that takes longer is not compared.
 const TLC_TIMEOUT_SECONDS: u32 = 120;
@@ -280,7 +280,9 @@ fn properties_of_every_form_match_tlc(tools: Option<&Tools>) {
     let mut violated_count = 0;
     let mut holding = BTreeMap::<&str, String>::new();
     let head = |specification: &str| {
-        format!("SPECIFICATION {specification}\nCONSTANTS Most = 2 defaultInitValue = defaultInitValue\n")
+        format!(
+            "SPECIFICATION {specification}\nCONSTANTS Most = 2 defaultInitValue = defaultInitValue\n"
+        )
     };
     for section in ["INVARIANT", "PROPERTY"] {
         for (name, expected) in marked(section).filter_map(|line| line.split_once(": ")) {
@@ -362,60 +364,255 @@ fn each_form_of_input_is_checked_or_rejected() {
         format!("---- MODULE m ----\nEXTENDS Naturals\n(*\n{block}\n*)\n{definitions}\n====\n")
     };
     for (definitions, config, code, expected) in [
-        ("S == Spec /\\ WF_vars(Next)", "SPECIFICATION S", 0, "no error was found"),
-        ("S == Init /\\ [][Next]_vars /\\ WF_x(p(1))", "SPECIFICATION S", 0, " 4 distinct"),
-        ("S == Init /\\ WF_vars(Next)", "SPECIFICATION S", 1, "has no conjunct of the form `[][Next]_vars`"),
-        ("Spec == x = 1 /\\ [][Next]_vars", "SPECIFICATION Spec", 1, "`Spec` is already defined"),
-        ("Init == x = 1\nS == Init /\\ [][Next]_vars", "SPECIFICATION S", 1, "`Init` is already defined"),
-        ("Idle == x' = x + 1\nS == Init /\\ [][Next \\/ Idle]_vars", "SPECIFICATION S", 1, "gives no value to `pc'`"),
-        ("P == x < 2", "CONSTANT N = <<1>>\nINVARIANT P", 1, "the configuration cannot be read"),
-        ("P == x < 2", "INVARIANT P\nCHECK_DEADLOCK MAYBE", 1, "the configuration cannot be read"),
+        (
+            "S == Spec /\\ WF_vars(Next)",
+            "SPECIFICATION S",
+            0,
+            "no error was found",
+        ),
+        (
+            "S == Init /\\ [][Next]_vars /\\ WF_x(p(1))",
+            "SPECIFICATION S",
+            0,
+            " 4 distinct",
+        ),
+        (
+            "S == Init /\\ WF_vars(Next)",
+            "SPECIFICATION S",
+            1,
+            "has no conjunct of the form `[][Next]_vars`",
+        ),
+        (
+            "Spec == x = 1 /\\ [][Next]_vars",
+            "SPECIFICATION Spec",
+            1,
+            "`Spec` is already defined",
+        ),
+        (
+            "Init == x = 1\nS == Init /\\ [][Next]_vars",
+            "SPECIFICATION S",
+            1,
+            "`Init` is already defined",
+        ),
+        (
+            "Idle == x' = x + 1\nS == Init /\\ [][Next \\/ Idle]_vars",
+            "SPECIFICATION S",
+            1,
+            "gives no value to `pc'`",
+        ),
+        (
+            "P == x < 2",
+            "CONSTANT N = <<1>>\nINVARIANT P",
+            1,
+            "the configuration cannot be read",
+        ),
+        (
+            "P == x < 2",
+            "INVARIANT P\nCHECK_DEADLOCK MAYBE",
+            1,
+            "the configuration cannot be read",
+        ),
         ("P == x < 2", "Inv P", 1, "the configuration cannot be read"),
-        ("", "SPECIFICATION Spec", 0, "lists no invariant and no property"),
-        ("P == x < 3\nQ == x < 2", "INVARIANTS P Q", 1, "invariant Q is violated"),
-        ("", "CONSTANT defaultInitValue = 0", 0, "no constant or definition `defaultInitValue`"),
+        (
+            "",
+            "SPECIFICATION Spec",
+            0,
+            "lists no invariant and no property",
+        ),
+        (
+            "P == x < 3\nQ == x < 2",
+            "INVARIANTS P Q",
+            1,
+            "invariant Q is violated",
+        ),
+        (
+            "",
+            "CONSTANT defaultInitValue = 0",
+            0,
+            "no constant or definition `defaultInitValue`",
+        ),
         ("", "INIT Init\nNEXT Next", 0, "no error was found"),
-        ("P == <>(x = 2)", "SPECIFICATION Spec\nPROPERTY P", 0, "no error was found"),
+        (
+            "P == <>(x = 2)",
+            "SPECIFICATION Spec\nPROPERTY P",
+            0,
+            "no error was found",
+        ),
         // Without fairness, the system may stutter forever.
-        ("P == <>(x = 2)", "INIT Init\nNEXT Next\nPROPERTY P", 1, "property P is violated"),
-        ("Begin == x = 1", "INIT Begin\nNEXT Next", 1, "gives no value to `pc`"),
-        ("P == {}", "SPECIFICATION Spec\nSYMMETRY P", 0, "no error was found"),
-        ("P == {1}", "SPECIFICATION Spec\nSYMMETRY P", 1, "expected a permutation of model values in the SYMMETRY"),
-        ("P == [y |-> 7 * x]\nI == x < 2", "ALIAS P\nINVARIANT I", 1, "takes a\n    y = 14\n"),
-        ("P == x\nI == x < 2", "ALIAS P\nINVARIANT I", 1, "takes a\n    x = 2\n"),
-        ("", "SPECIFICATION Spec\nPROPERTY Termination", 0, "checked: Termination"),
-        ("", "INIT Init\nNEXT Next\nPROPERTY Termination", 1, "property Termination is violated"),
-        ("P == [y |-> ENABLED Next]", "ALIAS P", 0, "`ALIAS` is ignored"),
-        ("P == x = 1", "CONSTANT Init <- P", 1, "gives no value to `pc`"),
-        ("P == x[1]", "SPECIFICATION Spec\nVIEW P", 1, "VIEW has no value"),
-        ("P == x = 2", "SPECIFICATION Spec\nPOSTCONDITION P", 1, "the variable `x` has no value here"),
-        ("P == <>(x = 2)\nV == x", "SPECIFICATION Spec\nPROPERTY P\nVIEW V", 1, "under a VIEW"),
-        ("P == <>(x = 2)\nA == x' < 2", "SPECIFICATION Spec\nPROPERTY P\nACTION_CONSTRAINT A", 0, "checked: P"),
+        (
+            "P == <>(x = 2)",
+            "INIT Init\nNEXT Next\nPROPERTY P",
+            1,
+            "property P is violated",
+        ),
+        (
+            "Begin == x = 1",
+            "INIT Begin\nNEXT Next",
+            1,
+            "gives no value to `pc`",
+        ),
+        (
+            "P == {}",
+            "SPECIFICATION Spec\nSYMMETRY P",
+            0,
+            "no error was found",
+        ),
+        (
+            "P == {1}",
+            "SPECIFICATION Spec\nSYMMETRY P",
+            1,
+            "expected a permutation of model values in the SYMMETRY",
+        ),
+        (
+            "P == [y |-> 7 * x]\nI == x < 2",
+            "ALIAS P\nINVARIANT I",
+            1,
+            "takes a\n    y = 14\n",
+        ),
+        (
+            "P == x\nI == x < 2",
+            "ALIAS P\nINVARIANT I",
+            1,
+            "takes a\n    x = 2\n",
+        ),
+        (
+            "",
+            "SPECIFICATION Spec\nPROPERTY Termination",
+            0,
+            "checked: Termination",
+        ),
+        (
+            "",
+            "INIT Init\nNEXT Next\nPROPERTY Termination",
+            1,
+            "property Termination is violated",
+        ),
+        (
+            "P == [y |-> ENABLED Next]",
+            "ALIAS P",
+            0,
+            "`ALIAS` is ignored",
+        ),
+        (
+            "P == x = 1",
+            "CONSTANT Init <- P",
+            1,
+            "gives no value to `pc`",
+        ),
+        (
+            "P == x[1]",
+            "SPECIFICATION Spec\nVIEW P",
+            1,
+            "VIEW has no value",
+        ),
+        (
+            "P == x = 2",
+            "SPECIFICATION Spec\nPOSTCONDITION P",
+            1,
+            "the variable `x` has no value here",
+        ),
+        (
+            "P == <>(x = 2)\nV == x",
+            "SPECIFICATION Spec\nPROPERTY P\nVIEW V",
+            1,
+            "under a VIEW",
+        ),
+        (
+            "P == <>(x = 2)\nA == x' < 2",
+            "SPECIFICATION Spec\nPROPERTY P\nACTION_CONSTRAINT A",
+            0,
+            "checked: P",
+        ),
         ("P == <>[][x' > x]_x", "PROPERTY P", 0, "checked: P"),
-        ("P == {<>(x = 1)} = {}", "PROPERTY P", 1, "a temporal formula cannot be an operand"),
-        ("P == \\E n \\in 1..13 : <>(x = n)", "SPECIFICATION Spec\nPROPERTY P", 0, "no error was found"),
-        ("P == <>(\\A n \\in 1..40 : x = n \\/ [](x < n))", "PROPERTY P", 1, "P is too complex for liveness checking"),
-        ("RECURSIVE R(_)\nR(n) == <>R(n + 1)\nP == R(0)", "PROPERTY P", 1, "is too large"),
-        ("RECURSIVE R(_)\nR(n) == <>R(n + 1)\nP == R(x)", "PROPERTY P", 1, "its recursion does not end"),
-        ("P == <>(x = 2)\nC == x < 2", "SPECIFICATION Spec\nPROPERTY P\nCONSTRAINT C", 0, "checked: P"),
-        ("P == ENABLED (x' = 1)", "SPECIFICATION Spec\nINVARIANT P", 0, "checked: P"),
+        (
+            "P == {<>(x = 1)} = {}",
+            "PROPERTY P",
+            1,
+            "a temporal formula cannot be an operand",
+        ),
+        (
+            "P == \\E n \\in 1..13 : <>(x = n)",
+            "SPECIFICATION Spec\nPROPERTY P",
+            0,
+            "no error was found",
+        ),
+        (
+            "P == <>(\\A n \\in 1..40 : x = n \\/ [](x < n))",
+            "PROPERTY P",
+            1,
+            "P is too complex for liveness checking",
+        ),
+        (
+            "RECURSIVE R(_)\nR(n) == <>R(n + 1)\nP == R(0)",
+            "PROPERTY P",
+            1,
+            "is too large",
+        ),
+        (
+            "RECURSIVE R(_)\nR(n) == <>R(n + 1)\nP == R(x)",
+            "PROPERTY P",
+            1,
+            "its recursion does not end",
+        ),
+        (
+            "P == <>(x = 2)\nC == x < 2",
+            "SPECIFICATION Spec\nPROPERTY P\nCONSTRAINT C",
+            0,
+            "checked: P",
+        ),
+        (
+            "P == ENABLED (x' = 1)",
+            "SPECIFICATION Spec\nINVARIANT P",
+            0,
+            "checked: P",
+        ),
         (
             "RECURSIVE R(_, _)\nR(n, a) == n = 0 \\/ R(n - 1, a)\nRECURSIVE D(_)\nD(n) == D(n + 1)\nP == R(x, D(x))",
             "INVARIANT P",
             0,
             "checked: P",
         ),
-        ("P == x' = 1", "SPECIFICATION Spec\nINVARIANT P", 1, "is not a state predicate"),
-        ("P == stack = <<>>", "SPECIFICATION Spec\nINVARIANT P", 1, "`stack` is not defined"),
-        ("P(a) == a", "SPECIFICATION Spec\nINVARIANT P", 1, "no operator `P` without parameters is defined"),
-        ("", "SPECIFICATION Spec\nINVARIANT Q", 1, "no operator `Q` without parameters is defined"),
-        ("ASSUME 1 = 2", "SPECIFICATION Spec", 1, "this assumption is false"),
+        (
+            "P == x' = 1",
+            "SPECIFICATION Spec\nINVARIANT P",
+            1,
+            "is not a state predicate",
+        ),
+        (
+            "P == stack = <<>>",
+            "SPECIFICATION Spec\nINVARIANT P",
+            1,
+            "`stack` is not defined",
+        ),
+        (
+            "P(a) == a",
+            "SPECIFICATION Spec\nINVARIANT P",
+            1,
+            "no operator `P` without parameters is defined",
+        ),
+        (
+            "",
+            "SPECIFICATION Spec\nINVARIANT Q",
+            1,
+            "no operator `Q` without parameters is defined",
+        ),
+        (
+            "ASSUME 1 = 2",
+            "SPECIFICATION Spec",
+            1,
+            "this assumption is false",
+        ),
     ] {
-        fs::write(directory.path().join("m.tla"), model(definitions)).expect("the file can be written");
-        fs::write(directory.path().join("m.cfg"), format!("{config}\n")).expect("the file can be written");
+        fs::write(directory.path().join("m.tla"), model(definitions))
+            .expect("the file can be written");
+        fs::write(directory.path().join("m.cfg"), format!("{config}\n"))
+            .expect("the file can be written");
         let output = mpcal_build("verify m.tla").run_in(directory.path());
         let printed = text(&output);
-        assert!(output.status.code() == Some(code) && printed.contains(expected), "{definitions}; {config}: {printed}");
+        assert!(
+            output.status.code() == Some(code) && printed.contains(expected),
+            "{definitions}; {config}: {printed}"
+        );
     }
 }
 
@@ -423,7 +620,9 @@ fn each_form_of_input_is_checked_or_rejected() {
 fn branches_are_counted() {
     let directory = tempfile::tempdir().expect("a directory can be made");
     let label = "a: while (x < 3) {\neither { x := x + 1; }\nor { await x > 5; };\n};";
-    let model = format!("---- MODULE m ----\nEXTENDS Naturals\n(* --mpcal M {{ variables x = 0; process (p = 1) {{\n{label} }} }} *)\n====\n");
+    let model = format!(
+        "---- MODULE m ----\nEXTENDS Naturals\n(* --mpcal M {{ variables x = 0; process (p = 1) {{\n{label} }} }} *)\n====\n"
+    );
     fs::write(directory.path().join("m.tla"), model).expect("the file can be written");
     fs::write(directory.path().join("m.cfg"), "").expect("the file can be written");
     let (_, report) = verify(directory.path(), "m.tla", "m.cfg", &["--branches"]);

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use mpcal_compiler::{convert, format, syntax_diagnostics, Compilation, Options, Source};
+use mpcal_compiler::{Compilation, Options, Source, convert, format, syntax_diagnostics};
 use mpcal_tests::{check_blessed, fixtures, required_path};
 
 use crate::public::{modules, mpcal};
@@ -330,7 +330,9 @@ fn published_pluscal_parses_and_compiles() {
         }
     }
     let percent = 100 * compiled_count / valid_count.max(1);
-    println!("{valid_count} valid algorithms, {parsed_count} parsed, {compiled_count} ({percent} %) compile to Rust");
+    println!(
+        "{valid_count} valid algorithms, {parsed_count} parsed, {compiled_count} ({percent} %) compile to Rust"
+    );
     assert!(unexpected.is_empty(), "{unexpected}");
     assert!(parsed_count == valid_count && percent >= 90);
 }

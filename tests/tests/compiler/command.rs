@@ -184,23 +184,29 @@ fn a_build_script_writes_the_separate_module_but_never_over_a_handwritten_one() 
             .compile(&path)
     };
     build("System").unwrap();
-    assert!(mpcal(
-        directory.path(),
-        &["tla", "--check", "--separate", "System", "macros.tla"]
-    )
-    .status
-    .success());
+    assert!(
+        mpcal(
+            directory.path(),
+            &["tla", "--check", "--separate", "System", "macros.tla"]
+        )
+        .status
+        .success()
+    );
 
-    assert!(build("macros")
-        .unwrap_err()
-        .to_string()
-        .contains("the existing file was not generated"));
-    assert!(!mpcal(
-        directory.path(),
-        &["tla", "--separate", "macros", "macros.tla"]
-    )
-    .status
-    .success());
+    assert!(
+        build("macros")
+            .unwrap_err()
+            .to_string()
+            .contains("the existing file was not generated")
+    );
+    assert!(
+        !mpcal(
+            directory.path(),
+            &["tla", "--separate", "macros", "macros.tla"]
+        )
+        .status
+        .success()
+    );
     assert_eq!(fs::read_to_string(&path).unwrap(), before);
 }
 
@@ -374,16 +380,21 @@ fn init_makes_a_crate_once() {
             && made.join("build.rs").exists()
             && made.join("counter.cfg").exists()
     );
-    assert!(fs::read_to_string(made.join("build.rs"))
-        .unwrap()
-        .contains(r#".deny("strict").build("counter.tla")"#));
+    assert!(
+        fs::read_to_string(made.join("build.rs"))
+            .unwrap()
+            .contains(r#".deny("strict").build("counter.tla")"#)
+    );
 }
 
 #[test]
 fn modules_beside_the_file_are_extended() {
     let directory = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| fs::write(directory.path().join(name), text).unwrap();
-    write("lib.tla", "---- MODULE lib ----\nEXTENDS Naturals\nTwice(x) == 2 * x\nBad(x) == unknownThing + x\n====\n");
+    write(
+        "lib.tla",
+        "---- MODULE lib ----\nEXTENDS Naturals\nTwice(x) == 2 * x\nBad(x) == unknownThing + x\n====\n",
+    );
     let main = |operator: &str| {
         format!(
             "---- MODULE main ----\nEXTENDS Naturals, lib\n(*\n--mpcal M {{\n  archetype A(ref x) {{ start: x := {operator}(x); }}\n  \

@@ -8,7 +8,7 @@ use std::path::Path;
 use mpcal_test_support::CommandExt;
 use mpcal_tests::expressions::NAMES;
 use mpcal_tests::tier::sample;
-use mpcal_tests::{fixtures, fuzz, mpcal_build, required_path, root, Tools};
+use mpcal_tests::{Tools, fixtures, fuzz, mpcal_build, required_path, root};
 
 const MODULES: &[&str] = &[
     "SequencesExt",

@@ -11,7 +11,7 @@ use fastrand::Rng;
 use mpcal_build::Config;
 use mpcal_test_support::CommandExt;
 use mpcal_tests::tier::scale;
-use mpcal_tests::{mpcal_build, required_path, Tools};
+use mpcal_tests::{Tools, mpcal_build, required_path};
 
 /// The keywords that take one name. Every supported version of TLC knows these and the keywords in `LISTS`.
 const SINGLE: [&str; 5] = ["SPECIFICATION", "INIT", "NEXT", "VIEW", "SYMMETRY"];
@@ -147,8 +147,7 @@ fn read(model: &Path, configuration: &Path) -> Result<String, String> {
 #[cfg_attr(not(tlc), ignore = "needs TLA2TOOLS_JAR and Java")]
 fn tlc_finds_modules_in_included_directories() {
     let directory = tempfile::tempdir().unwrap();
-    let model =
-        "---- MODULE M ----\nEXTENDS Lib\n(* --mpcal M { variables x = 0; { a: x := Limit } }\n\
+    let model = "---- MODULE M ----\nEXTENDS Lib\n(* --mpcal M { variables x = 0; { a: x := Limit } }\n\
                  \\* BEGIN PLUSCAL TRANSLATION\n\\* END PLUSCAL TRANSLATION\n*)\n\
                  \\* BEGIN TRANSLATION\n\\* END TRANSLATION\nInv == x = 0\n====\n";
     for (name, text) in [

@@ -1,10 +1,10 @@
 //! Differential tests of the interpreter against TLC on expressions: both give the same value in the same notation, or
 //! both fail. `cargo xtask fuzz` runs more random expressions.
 
+use mpcal_tests::Tools;
 use mpcal_tests::expressions::NAMES;
 use mpcal_tests::fuzz::{self, FuzzOutcome, InputKind};
 use mpcal_tests::tier::scale;
-use mpcal_tests::Tools;
 
 /// Evaluates each expression with TLC and with the interpreter.
 ///

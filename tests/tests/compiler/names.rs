@@ -9,7 +9,7 @@ use std::path::Path;
 
 use mpcal_test_support::CommandExt;
 use mpcal_tests::tier::{sample, scale};
-use mpcal_tests::{mpcal_build, Tools};
+use mpcal_tests::{Tools, mpcal_build};
 
 /// Writes a module and translates it in place. Returns `true` if that succeeded, and the command's output.
 fn pluscal(directory: &Path, name: &str, text: &str) -> (bool, String) {

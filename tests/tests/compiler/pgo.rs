@@ -8,7 +8,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use mpcal_test_support::CommandExt;
-use mpcal_tests::{distinct_states, mpcal_build, required_path, text, Tools};
+use mpcal_tests::{Tools, distinct_states, mpcal_build, required_path, text};
 
 /// Appends every module below `directory` that has an MPCal block to `found`.
 fn models(directory: &Path, found: &mut Vec<PathBuf>) {
@@ -72,21 +72,42 @@ fn annotations(text: &str) -> Vec<(usize, String)> {
 
 /// The files for which the compiler deliberately deviates from PGo's annotations, with the reason.
 const DEVIATIONS: &[(&str, &str)] = &[
-    ("UnsupportedOps.tla", "the Rust back end supports `SetToBag`"),
-    ("AssignmentRules.tla", "a second assignment inside a macro is reported in the macro, not at its call"),
+    (
+        "UnsupportedOps.tla",
+        "the Rust back end supports `SetToBag`",
+    ),
+    (
+        "AssignmentRules.tla",
+        "a second assignment inside a macro is reported in the macro, not at its call",
+    ),
     (
         "AssignmentRulesNoMultipleWrites.tla",
         "a parameter and a variable share a name, so SANY would reject the translation",
     ),
-    ("MappingMacroWithCallGoto.tla", "calls of procedures that do not exist are reported before missing labels"),
-    ("RecursiveMacroRules.tla", "mutually recursive macros give one error, at the first macro"),
+    (
+        "MappingMacroWithCallGoto.tla",
+        "calls of procedures that do not exist are reported before missing labels",
+    ),
+    (
+        "RecursiveMacroRules.tla",
+        "mutually recursive macros give one error, at the first macro",
+    ),
     (
         "bug_123.tla",
         "the mapped name is not an argument, which is reported only after the misuse of the parameter is fixed",
     ),
-    ("MPCalKindMatching.tla", "a step may assign to a part of an element of a `ref` parameter"),
-    ("DontEatMyLabels.tla", "redefines `SubSeq` of Sequences, so SANY rejects the module"),
-    ("MPCalScopeBleed.tla", "a procedure and a process that mention each other's variables"),
+    (
+        "MPCalKindMatching.tla",
+        "a step may assign to a part of an element of a `ref` parameter",
+    ),
+    (
+        "DontEatMyLabels.tla",
+        "redefines `SubSeq` of Sequences, so SANY rejects the module",
+    ),
+    (
+        "MPCalScopeBleed.tla",
+        "a procedure and a process that mention each other's variables",
+    ),
 ];
 
 /// Copies the modules and configurations next to `path` into a temporary directory, so that nothing is written to the

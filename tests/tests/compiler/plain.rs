@@ -7,11 +7,11 @@ use std::collections::HashMap;
 use std::fs;
 
 use mpcal_build::Config;
+use mpcal_tests::Tools;
 use mpcal_tests::fixture::Fixture;
 use mpcal_tests::fuzz::{self, InputKind};
 use mpcal_tests::tier::{sample, scale};
 use mpcal_tests::twice::{TranslationComparison, Verdict};
-use mpcal_tests::Tools;
 
 const CONFIGURATION: &str = "SPECIFICATION Spec\nCONSTANT defaultInitValue = defaultInitValue\n";
 

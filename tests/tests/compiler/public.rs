@@ -8,15 +8,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Mutex;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
-use mpcal_compiler::{convert, Source};
+use mpcal_compiler::{Source, convert};
 use mpcal_test_support::CommandExt;
 use mpcal_tests::checkers::Checkers;
 use mpcal_tests::scratch::Scratch;
 use mpcal_tests::twice::{TranslationComparison, Verdict};
-use mpcal_tests::{corpus_seconds, mpcal_build, Tools};
+use mpcal_tests::{Tools, corpus_seconds, mpcal_build};
 
 /// A published module that contains a PlusCal algorithm.
 struct PublishedAlgorithm {

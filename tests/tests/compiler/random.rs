@@ -7,13 +7,13 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use mpcal_build::Config;
-use mpcal_runtime::value::Value;
 use mpcal_runtime::Node;
+use mpcal_runtime::value::Value;
 use mpcal_tests::fuzz::{self, InputKind};
 use mpcal_tests::plain::Plain;
 use mpcal_tests::tier::scale;
 use mpcal_tests::world::{self, MAX_STATES};
-use mpcal_tests::{generate, Tools};
+use mpcal_tests::{Tools, generate};
 use tokio::time::timeout;
 
 /// Returns the number in the environment variable `name`, or `default` if there is none.

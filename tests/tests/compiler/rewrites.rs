@@ -1,7 +1,7 @@
 //! A fixed sample of `cargo xtask fuzz rewrites`, which compares generated Rust with the interpreter.
 
-use mpcal_tests::fuzz::rewrites::{compare, Case};
 use mpcal_tests::fuzz::FuzzOutcome;
+use mpcal_tests::fuzz::rewrites::{Case, compare};
 use mpcal_tests::tier::scale;
 
 /// Steps that a rewrite once got wrong.

@@ -29,8 +29,7 @@ const PRELUDE: &str = "AsMut AsRef Box Clone Copy Debug Default DoubleEndedItera
     to_owned to_string to_value from_value ordinal as_ref as_mut borrow deref size_of mem main test Arc Ordering";
 
 /// Names that the generated code itself uses, in addition to the identifiers in the examples' code.
-const GENERATED_NAMES: &str =
-    "Bound1 Frame frame return_to argument_0 argument_1 item1 item2 set1 set2 all changed old new tested \
+const GENERATED_NAMES: &str = "Bound1 Frame frame return_to argument_0 argument_1 item1 item2 set1 set2 all changed old new tested \
     present variable value process stack id_2 own_id other_x x_mut label_2 state_2 model_hash MODEL_HASH \
     Plain Unmapped PlainOverTotal InboxOverTotal ServerParameters PushFrame self_ x Bound Resource parameters";
 
@@ -199,7 +198,9 @@ const ROLES: &[Role] = &[
         model: |names| {
             let variables = each(names, ", ", |_, name| format!("{name} = {{self}}"));
             let uses = each(names, "\n", |n, name| {
-                format!("l{n}z: {name} := {{k \\in {name} : k > 0}}; outZ := outZ + Cardinality({name}); call pushZ({name});")
+                format!(
+                    "l{n}z: {name} := {{k \\in {name} : k > 0}}; outZ := outZ + Cardinality({name}); call pushZ({name});"
+                )
             });
             let archetype =
                 format!("archetype ServerZ(ref outZ) variables {variables}; {{ {uses} }}");
@@ -211,7 +212,9 @@ const ROLES: &[Role] = &[
         name: "of_a_procedure",
         model: |names| {
             let procedures = each(names, "\n", |n, name| {
-                format!("procedure proc{n}z({name}) variables own{n}z = {name}, none{n}z; {{ l{n}z: none{n}z := {name} + own{n}z; print none{n}z; return; }}")
+                format!(
+                    "procedure proc{n}z({name}) variables own{n}z = {name}, none{n}z; {{ l{n}z: none{n}z := {name} + own{n}z; print none{n}z; return; }}"
+                )
             });
             let calls = each(names, "\n", |n, _| format!("c{n}z: call proc{n}z({n});"));
             model("", &format!("{procedures}\nprocess (pZ = 1) {{ {calls} }}"))
@@ -221,7 +224,9 @@ const ROLES: &[Role] = &[
         name: "value_parameter",
         model: |names| {
             let archetypes = each(names, "\n", |n, name| {
-                format!("archetype A{n}z({name}, ref outZ) variables m{n}z = [k \\in 1..2 |-> {name} + self]; {{ l{n}z: outZ := {name} + m{n}z[1]; }}")
+                format!(
+                    "archetype A{n}z({name}, ref outZ) variables m{n}z = [k \\in 1..2 |-> {name} + self]; {{ l{n}z: outZ := {name} + m{n}z[1]; }}"
+                )
             });
             let instances = each(names, "\n", |n, _| {
                 format!("process (p{n}z = {n}) == instance A{n}z({n}, ref sumZ);")
@@ -236,7 +241,9 @@ const ROLES: &[Role] = &[
         name: "ref_parameter",
         model: |names| {
             let archetypes = each(names, "\n", |n, name| {
-                format!("archetype A{n}z(ref {name}, ref boxed{n}z[_], more{n}z) {{ l{n}z: {name} := {name} + more{n}z; boxed{n}z[1] := {name}; }}")
+                format!(
+                    "archetype A{n}z(ref {name}, ref boxed{n}z[_], more{n}z) {{ l{n}z: {name} := {name} + more{n}z; boxed{n}z[1] := {name}; }}"
+                )
             });
             let instances = each(names, "\n", |n, _| {
                 let mapping = if n % 2 == 0 {
@@ -244,23 +251,35 @@ const ROLES: &[Role] = &[
                 } else {
                     ""
                 };
-                format!("process (p{n}z = {n}) == instance A{n}z(ref sumZ, ref boxesZ[_], {n}) mapping boxesZ[_] via InboxZ {};", mapping)
+                format!(
+                    "process (p{n}z = {n}) == instance A{n}z(ref sumZ, ref boxesZ[_], {n}) mapping boxesZ[_] via InboxZ {};",
+                    mapping
+                )
             });
-            model("", &format!("{SHARED_DEFINITIONS}\n{archetypes}\nvariables sumZ = 0, boxesZ = <<0>>;\n{instances}"))
+            model(
+                "",
+                &format!(
+                    "{SHARED_DEFINITIONS}\n{archetypes}\nvariables sumZ = 0, boxesZ = <<0>>;\n{instances}"
+                ),
+            )
         },
     },
     Role {
         name: "archetype",
         model: |names| {
             let archetypes = each(names, "\n", |n, name| {
-                format!("archetype {name}(ref total, given) variables own = self; {{ l{n}z: total := [kind |-> \"set\", of |-> own + given]; call pushZ(own); }}")
+                format!(
+                    "archetype {name}(ref total, given) variables own = self; {{ l{n}z: total := [kind |-> \"set\", of |-> own + given]; call pushZ(own); }}"
+                )
             });
             let instances = each(names, "\n", |n, name| {
                 format!("process (p{n}z = {n}) == instance {name}(ref sumZ, 1);")
             });
             model(
                 "",
-                &format!("{SHARED_DEFINITIONS}\n{archetypes}\nvariables sumZ = [kind |-> \"none\"];\n{instances}"),
+                &format!(
+                    "{SHARED_DEFINITIONS}\n{archetypes}\nvariables sumZ = [kind |-> \"none\"];\n{instances}"
+                ),
             )
         },
     },
@@ -268,7 +287,9 @@ const ROLES: &[Role] = &[
         name: "mapping_macro",
         model: |names| {
             let macros = each(names, "\n", |_, name| {
-                format!("mapping macro {name} {{ read {{ with (index = $variable, value = index + self) {{ yield value; }}; }} write {{ yield $value; }} }}")
+                format!(
+                    "mapping macro {name} {{ read {{ with (index = $variable, value = index + self) {{ yield value; }}; }} write {{ yield $value; }} }}"
+                )
             });
             let archetypes = each(names, "\n", |n, _| {
                 format!(
@@ -288,7 +309,9 @@ const ROLES: &[Role] = &[
         name: "macro_and_its_parameter",
         model: |names| {
             let macros = each(names, "\n", |n, name| {
-                format!("macro {name}(kZ) {{ outZ := kZ; }} macro m{n}z({name}) {{ mZ := [mZ EXCEPT ![{name}] = @ + {name}]; outZ := {name}; }}")
+                format!(
+                    "macro {name}(kZ) {{ outZ := kZ; }} macro m{n}z({name}) {{ mZ := [mZ EXCEPT ![{name}] = @ + {name}]; outZ := {name}; }}"
+                )
             });
             let uses = each(names, "\n", |n, name| {
                 format!("l{n}z: {name}(outZ + 1); m{n}z(self);")
@@ -297,7 +320,9 @@ const ROLES: &[Role] = &[
                 format!("archetype ServerZ(ref outZ) variables mZ = <<1>>; {{ {uses} }}");
             model(
                 "",
-                &format!("{macros}\n{archetype} variables sumZ = 0; process (pZ = 1) == instance ServerZ(ref sumZ);"),
+                &format!(
+                    "{macros}\n{archetype} variables sumZ = 0; process (pZ = 1) == instance ServerZ(ref sumZ);"
+                ),
             )
         },
     },
@@ -326,7 +351,12 @@ const ROLES: &[Role] = &[
             let archetype = format!(
                 "archetype ServerZ(ref outZ) variables xZ = 1, mZ = <<1, 2>>; {{ {uses} }}"
             );
-            model(&units, &format!("{archetype} variables sumZ = 0; process (pZ = 1) == instance ServerZ(ref sumZ);"))
+            model(
+                &units,
+                &format!(
+                    "{archetype} variables sumZ = 0; process (pZ = 1) == instance ServerZ(ref sumZ);"
+                ),
+            )
         },
     },
     Role {
@@ -357,17 +387,29 @@ const ROLES: &[Role] = &[
                 format!("{name}: xZ := xZ + 1; outZ := xZ;")
             });
             let archetype = format!("archetype ServerZ(ref outZ) variables xZ = 0; {{ {labels} }}");
-            model("", &format!("{archetype} variables sumZ = 0; process (pZ = 1) == instance ServerZ(ref sumZ);"))
+            model(
+                "",
+                &format!(
+                    "{archetype} variables sumZ = 0; process (pZ = 1) == instance ServerZ(ref sumZ);"
+                ),
+            )
         },
     },
     Role {
         name: "procedure",
         model: |names| {
             let procedures = each(names, "\n", |n, name| {
-                format!("procedure {name}(given{n}z) variables own = given{n}z; {{ l{n}z: own := own + 1; return; }}")
+                format!(
+                    "procedure {name}(given{n}z) variables own = given{n}z; {{ l{n}z: own := own + 1; return; }}"
+                )
             });
             let calls = each(names, "\n", |n, name| format!("c{n}z: call {name}({n});"));
-            model("", &format!("{procedures}\narchetype A(ref total) {{ s: total := 1; {calls} }} variables sum = 0; process (pZ = 1) == instance A(ref sum);"))
+            model(
+                "",
+                &format!(
+                    "{procedures}\narchetype A(ref total) {{ s: total := 1; {calls} }} variables sum = 0; process (pZ = 1) == instance A(ref sum);"
+                ),
+            )
         },
     },
     Role {
@@ -376,7 +418,9 @@ const ROLES: &[Role] = &[
             model(
                 "",
                 &each(names, "\n", |n, name| {
-                    format!("process ({name} = {n}) variables x{n}z = self; {{ l{n}z: x{n}z := self + 1; }}")
+                    format!(
+                        "process ({name} = {n}) variables x{n}z = self; {{ l{n}z: x{n}z := self + 1; }}"
+                    )
                 }),
             )
         },
@@ -386,19 +430,33 @@ const ROLES: &[Role] = &[
         model: |names| {
             let fields = each(names, ", ", |n, name| format!("{name} |-> <<{n}>>"));
             let uses = each(names, "\n", |n, name| {
-                format!("l{n}z: recordZ.{name} := Append(recordZ.{name}, Len(copyZ.{name})); copyZ := [recordZ EXCEPT !.{name} = @];")
+                format!(
+                    "l{n}z: recordZ.{name} := Append(recordZ.{name}, Len(copyZ.{name})); copyZ := [recordZ EXCEPT !.{name} = @];"
+                )
             });
-            model("", &format!("variables recordZ = [{fields}], copyZ = recordZ;\nprocess (pZ = 1) {{ {uses} }}"))
+            model(
+                "",
+                &format!(
+                    "variables recordZ = [{fields}], copyZ = recordZ;\nprocess (pZ = 1) {{ {uses} }}"
+                ),
+            )
         },
     },
     Role {
         name: "field_of_a_message",
         model: |names| {
             let uses = each(names, "\n", |n, name| {
-                format!("s{n}z: inboxZ := Append(inboxZ, [kindZ |-> \"m{n}\", {name} |-> <<{n}>>, bothZ |-> 1]);\n\
-                         r{n}z: if (Head(inboxZ).kindZ = \"m{n}\") {{ xZ := Head(inboxZ).{name}; lastZ := Head(inboxZ); lastZ.{name} := <<>>; seenZ := seenZ \\cup {{lastZ}}; }};")
+                format!(
+                    "s{n}z: inboxZ := Append(inboxZ, [kindZ |-> \"m{n}\", {name} |-> <<{n}>>, bothZ |-> 1]);\n\
+                         r{n}z: if (Head(inboxZ).kindZ = \"m{n}\") {{ xZ := Head(inboxZ).{name}; lastZ := Head(inboxZ); lastZ.{name} := <<>>; seenZ := seenZ \\cup {{lastZ}}; }};"
+                )
             });
-            model("", &format!("variables inboxZ = <<>>, seenZ = {{}}, xZ = <<>>, lastZ = [kindZ |-> \"none\", bothZ |-> 1];\nprocess (pZ = 1) {{ {uses} }}"))
+            model(
+                "",
+                &format!(
+                    "variables inboxZ = <<>>, seenZ = {{}}, xZ = <<>>, lastZ = [kindZ |-> \"none\", bothZ |-> 1];\nprocess (pZ = 1) {{ {uses} }}"
+                ),
+            )
         },
     },
     Role {
@@ -417,9 +475,16 @@ const ROLES: &[Role] = &[
                 "archetype ServerZ(ref outZ) variables xZ = 1, mZ = <<1, 2>>, sZ = {{}}, tZ = {{}}; {{ {uses} }}"
             );
             let mapping = each(&names[..names.len().min(60)], "\n", |n, name| {
-                format!("mapping macro M{n}z {{ read {{ with ({name} = $variable) {{ yield {name} + self; }}; }} write {{ with ({name} = $value) {{ $variable := {name}; }}; }} }}")
+                format!(
+                    "mapping macro M{n}z {{ read {{ with ({name} = $variable) {{ yield {name} + self; }}; }} write {{ with ({name} = $value) {{ $variable := {name}; }}; }} }}"
+                )
             });
-            model("", &format!("{mapping}\n{archetype} variables sumZ = 0; process (pZ = 1) == instance ServerZ(ref sumZ) mapping @1 via M0z;"))
+            model(
+                "",
+                &format!(
+                    "{mapping}\n{archetype} variables sumZ = 0; process (pZ = 1) == instance ServerZ(ref sumZ) mapping @1 via M0z;"
+                ),
+            )
         },
     },
     Role {
@@ -434,7 +499,9 @@ const ROLES: &[Role] = &[
             let archetypes =
                 format!("archetype A(given) variables {variables}; {{ l: given := 1; }}");
             let instances = each(names, "\n", |n, name| {
-                format!("process (p{n}z = {n}) == instance A(Cardinality({{{name} \\in 1..3 : {name} = self + Two}}));")
+                format!(
+                    "process (p{n}z = {n}) == instance A(Cardinality({{{name} \\in 1..3 : {name} = self + Two}}));"
+                )
             });
             model(
                 "Two == Cardinality({1, 2})",
@@ -446,7 +513,9 @@ const ROLES: &[Role] = &[
         name: "tag",
         model: |names| {
             let uses = each(names, "\n", |n, name| {
-                format!("l{n}z: if (xZ = \"{name}\") {{ xZ := \"{name}_\"; mZ := [kindZ |-> \"{name}\", f{n}z |-> {n}]; }};")
+                format!(
+                    "l{n}z: if (xZ = \"{name}\") {{ xZ := \"{name}_\"; mZ := [kindZ |-> \"{name}\", f{n}z |-> {n}]; }};"
+                )
             });
             model(
                 "",
@@ -463,7 +532,9 @@ const ROLES: &[Role] = &[
                 format!("{name} = [f{n}z |-> {n}, g{n}z |-> \"a\"]")
             });
             let uses = each(names, "\n", |n, name| {
-                format!("l{n}z: if ({name}.g{n}z = \"a\") {{ {name} := [f{n}z |-> 0, g{n}z |-> \"b\"]; }};")
+                format!(
+                    "l{n}z: if ({name}.g{n}z = \"a\") {{ {name} := [f{n}z |-> 0, g{n}z |-> \"b\"]; }};"
+                )
             });
             model(
                 "",
@@ -560,8 +631,7 @@ fn assert_compiles(models: &[(&Role, Vec<&str>)]) {
 /// rustc rejects bidirectional control characters in literals and comments, and a carriage return in a doc comment.
 #[test]
 fn user_text_is_escaped_in_generated_rust() {
-    let body =
-        "a: \\* ``` \u{2066}\n (* ```\n panic!()\n ``` *) print Text; \\* old\rline\n b: assert Text # \"{x} \u{202e}\";";
+    let body = "a: \\* ``` \u{2066}\n (* ```\n panic!()\n ``` *) print Text; \\* old\rline\n b: assert Text # \"{x} \u{202e}\";";
     let block = format!(
         "archetype A(ref x) {{ {body} }}\nvariables v = 0;\nprocess (p = 1) == instance A(ref v);"
     );

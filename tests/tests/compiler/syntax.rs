@@ -5,7 +5,7 @@ use std::path::Path;
 
 use mpcal_test_support::CommandExt;
 use mpcal_tests::tier::is_nightly;
-use mpcal_tests::{files, fixtures, mpcal_build, Tools};
+use mpcal_tests::{Tools, files, fixtures, mpcal_build};
 
 /// The verdicts that start a line of a syntax fixture. A `!` marks a snippet on which SANY is known to be wrong.
 const VERDICTS: [&str; 4] = ["ok", "no", "ok!", "no!"];

@@ -11,7 +11,7 @@ use mpcal_test_support::CommandExt;
 use mpcal_tests::checkers::assert_reduce_agrees;
 use mpcal_tests::fixture::Fixture;
 use mpcal_tests::tier::{is_nightly, sample};
-use mpcal_tests::{distinct_states, examples, files, fixtures, mpcal_build, name, root, Tools};
+use mpcal_tests::{Tools, distinct_states, examples, files, fixtures, mpcal_build, name, root};
 
 /// Runs `mpcal-build` and asserts that it succeeds.
 #[track_caller]

@@ -14,7 +14,7 @@ use mpcal_runtime::value::{Data, Function, Schema, Seq, Set, Slot, Str, Value};
 use mpcal_test_support::RandomSource;
 use mpcal_tests::fixture::Fixture;
 use mpcal_tests::tier::sample;
-use mpcal_tests::{endless_examples, files, fixtures, name, Tools};
+use mpcal_tests::{Tools, endless_examples, files, fixtures, name};
 
 use crate::compile::raft;
 
@@ -127,8 +127,14 @@ fn pgo_systems_are_statically_typed() {
 /// Constant values for the PGo systems that have no configuration.
 const CONSTANTS: &[(&str, &str)] = &[
     ("gcounter", "NUM_NODES = 3 BENCH_NUM_ROUNDS = 2"),
-    ("load_balancer", "BUFFER_SIZE = 2 LoadBalancerId = 0 NUM_SERVERS = 2 NUM_CLIENTS = 2 GET_PAGE = 200 WEB_PAGE = 7"),
-    ("proxy", "NUM_SERVERS = 2 NUM_CLIENTS = 2 EXPLORE_FAIL = FALSE CLIENT_RUN = TRUE"),
+    (
+        "load_balancer",
+        "BUFFER_SIZE = 2 LoadBalancerId = 0 NUM_SERVERS = 2 NUM_CLIENTS = 2 GET_PAGE = 200 WEB_PAGE = 7",
+    ),
+    (
+        "proxy",
+        "NUM_SERVERS = 2 NUM_CLIENTS = 2 EXPLORE_FAIL = FALSE CLIENT_RUN = TRUE",
+    ),
     (
         "replicated_kv",
         "BUFFER_SIZE = 2 NUM_REPLICAS = 2 NUM_CLIENTS = 1 DISCONNECT_MSG = 1 GET_MSG = 2 PUT_MSG = 3 NULL_MSG = 4 \
@@ -559,10 +565,11 @@ fn typed_functions_behave_like_dynamic_functions(tools: Option<&Tools>) {
                     "{k:?} in {x} @@ {y}"
                 );
             }
-            assert!(f
-                .keys()
-                .zip(f.keys().skip(1))
-                .all(|(a, b)| a.cmp(&b) == Ordering::Less));
+            assert!(
+                f.keys()
+                    .zip(f.keys().skip(1))
+                    .all(|(a, b)| a.cmp(&b) == Ordering::Less)
+            );
         }
     }
     let oracle = &mut Oracle::default();

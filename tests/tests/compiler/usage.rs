@@ -211,12 +211,16 @@ fn a_link_stays_a_link() {
         output.assert_success();
     }
     assert!(fs::read_link(at("macros.tla")).is_ok() && fs::read_link(at("new.rs")).is_ok());
-    assert!(fs::read_to_string(at("real/macros.tla"))
-        .unwrap()
-        .contains("--algorithm macros {"));
-    assert!(fs::read_to_string(at("real/new.rs"))
-        .unwrap()
-        .contains("pub struct"));
+    assert!(
+        fs::read_to_string(at("real/macros.tla"))
+            .unwrap()
+            .contains("--algorithm macros {")
+    );
+    assert!(
+        fs::read_to_string(at("real/new.rs"))
+            .unwrap()
+            .contains("pub struct")
+    );
     // A special file such as `/dev/null` is written to, not replaced.
     let output = mpcal(directory.path(), &["rust", "macros.tla", "-o", "/dev/null"]);
     output.assert_success();
@@ -247,13 +251,17 @@ fn a_read_only_file_is_left_alone() {
     }
     // No temporary file is left behind, and a read-only file is no error if it needs no change.
     assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
-    assert!(mpcal(directory.path(), &["pluscal", "macros.tla"])
-        .status
-        .success());
+    assert!(
+        mpcal(directory.path(), &["pluscal", "macros.tla"])
+            .status
+            .success()
+    );
     lock(true);
-    assert!(mpcal(directory.path(), &["pluscal", "macros.tla"])
-        .status
-        .success());
+    assert!(
+        mpcal(directory.path(), &["pluscal", "macros.tla"])
+            .status
+            .success()
+    );
 
     // The copy is read-only too.
     fs::copy(&file, directory.path().join("locked.rs")).unwrap();
@@ -361,9 +369,11 @@ fn templates_are_self_contained() {
             .parse()
             .unwrap();
         assert_eq!(manifest["package"]["name"].as_str(), Some(template));
-        assert!(manifest["workspace"]
-            .as_table()
-            .is_some_and(toml::Table::is_empty));
+        assert!(
+            manifest["workspace"]
+                .as_table()
+                .is_some_and(toml::Table::is_empty)
+        );
         for kind in ["dependencies", "dev-dependencies", "build-dependencies"] {
             for (name, dependency) in manifest
                 .get(kind)
@@ -394,8 +404,10 @@ fn completions_and_man_pages_cover_subcommands() {
     let directory = tempfile::tempdir().unwrap();
     assert!(text(&mpcal(directory.path(), &["completions", "bash"])).contains("explain-trace"));
     assert!(mpcal(directory.path(), &["man", "pages"]).status.success());
-    assert!(directory
-        .path()
-        .join("pages/mpcal-build-trace-check.1")
-        .is_file());
+    assert!(
+        directory
+            .path()
+            .join("pages/mpcal-build-trace-check.1")
+            .is_file()
+    );
 }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use mpcal_runtime::NodeConfig;
 use mpcal_test_support::CommandExt;
 use mpcal_tests::document::{CodeBlock, Document};
-use mpcal_tests::{check_blessed, files, fixtures, mpcal_build, root, transcript, Tools};
+use mpcal_tests::{Tools, check_blessed, files, fixtures, mpcal_build, root, transcript};
 
 /// Returns the chapters of the book, in the order of its table of contents.
 fn chapters() -> Vec<Document> {

@@ -11,7 +11,7 @@ use std::time::Duration;
 use mpcal_check::kit::RefinementTest;
 use mpcal_runtime::host::Listener;
 use mpcal_runtime::resource::{
-    input, output, Client, Durable, Family, Input, MailboxConfig, Mailboxes, Output, Shared,
+    Client, Durable, Family, Input, MailboxConfig, Mailboxes, Output, Shared, input, output,
 };
 use mpcal_runtime::standard::{Countdown, ManualTimer};
 use mpcal_runtime::value::{Atom, Set};
@@ -19,8 +19,9 @@ use mpcal_runtime::wal::WalConfig;
 use mpcal_runtime::{Archetype, Node, NodeConfig, Outcome, Stepper};
 
 use model::{
-    sleeper, Answer, Asked, Constants, Doubler, DoublerParameters, Giver, GiverParameters, Keeper,
+    Answer, Asked, Constants, Doubler, DoublerParameters, Giver, GiverParameters, Keeper,
     KeeperParameters, Link, LinkOverNetwork, Question, Sleeper, SleeperParameters, Told, Variables,
+    sleeper,
 };
 
 mod model {

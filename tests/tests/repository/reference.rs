@@ -6,7 +6,7 @@ use std::env::consts::EXE_SUFFIX;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use mpcal_compiler::names::{standard_operators, Meaning};
+use mpcal_compiler::names::{Meaning, standard_operators};
 use mpcal_compiler::{Compilation, Options, Source};
 use mpcal_runtime::NodeConfig;
 use mpcal_test_support::CommandExt;

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpcal_runtime::resource::{
-    input, link, output, FailureDetector, Files, Input, Nested, Output, Protocol, Secret, Shared,
-    SwimConfig, Ticker,
+    FailureDetector, Files, Input, Nested, Output, Protocol, Secret, Shared, SwimConfig, Ticker,
+    input, link, output,
 };
 use mpcal_runtime::value::Str;
-use mpcal_runtime::{conformance, Abort, MappingMacro, Node};
+use mpcal_runtime::{Abort, MappingMacro, Node, conformance};
 use tokio::net::UdpSocket;
-use tokio::time::{sleep, timeout, Instant};
+use tokio::time::{Instant, sleep, timeout};
 
 const LIMIT: Duration = Duration::from_secs(60);
 

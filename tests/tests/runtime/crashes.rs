@@ -14,7 +14,7 @@ use std::process::{Command, Stdio};
 use std::sync::mpsc::RecvTimeoutError;
 use std::time::{Duration, Instant};
 
-use mpcal_test_support::{env_number, Cluster, Process};
+use mpcal_test_support::{Cluster, Process, env_number};
 use mpcal_tests::tier::scale;
 
 const LIMIT: Duration = Duration::from_secs(60);

@@ -4,24 +4,24 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use mpcal_runtime::resource::{
-    link, AddWinsSet, CrdtConfig, Durable, FailureDetector, FailureDetectorConfig, Family, Replica,
-    Shared, Timer,
+    AddWinsSet, CrdtConfig, Durable, FailureDetector, FailureDetectorConfig, Family, Replica,
+    Shared, Timer, link,
 };
 use mpcal_runtime::value::Set;
 use mpcal_runtime::wal::{Wal, WalConfig};
 use mpcal_runtime::{
-    conformance, Abort, Cell, CellHeader, MappingMacro, Node, PlainVariable, Section, StepResult,
+    Abort, Cell, CellHeader, MappingMacro, Node, PlainVariable, Section, StepResult, conformance,
 };
-use mpcal_tests::pair::{constants, model, LIMIT};
+use mpcal_tests::pair::{LIMIT, constants, model};
 use mpcal_tests::root;
 use tokio::net::TcpListener;
-use tokio::time::{sleep, timeout, Instant};
+use tokio::time::{Instant, sleep, timeout};
 
 /// Asserts that every test named in the last column of the table under `heading` exists. Returns the number of rows.
 fn check_test_table(document: &str, heading: &str) -> usize {

@@ -13,8 +13,8 @@ use mpcal_runtime::host::Listener;
 use mpcal_runtime::resource::{Durable, MailboxConfig, Mailboxes};
 use mpcal_runtime::value::{Seq, Str};
 use mpcal_runtime::wal::{Part, Storage, Wal, WalConfig};
-use mpcal_runtime::{conformance, MappingMacro, Node};
-use mpcal_test_support::{env_number, CommandExt, RandomSource};
+use mpcal_runtime::{MappingMacro, Node, conformance};
+use mpcal_test_support::{CommandExt, RandomSource, env_number};
 use mpcal_tests::ledger::Ledger;
 use mpcal_tests::pair;
 use mpcal_tests::tier::{is_sampled, scale};
@@ -350,10 +350,12 @@ async fn a_schema_is_migrated_or_refused() {
         schema: 1,
         ..WalConfig::default()
     };
-    assert!(Wal::open(&path, &newer)
-        .unwrap_err()
-        .to_string()
-        .contains("there is no migration"));
+    assert!(
+        Wal::open(&path, &newer)
+            .unwrap_err()
+            .to_string()
+            .contains("there is no migration")
+    );
     let migrate = |name: &str, from: u32, part: Part, bytes: &[u8]| {
         assert_eq!(
             (from, part),
@@ -447,9 +449,11 @@ async fn outputs_wait_for_the_flush() {
         (ledger.answers.try_receive(), ledger.watched.try_receive()),
         (None, None)
     );
-    assert!(timeout(QUIET_PERIOD, ledger.answers.receive())
-        .await
-        .is_err());
+    assert!(
+        timeout(QUIET_PERIOD, ledger.answers.receive())
+            .await
+            .is_err()
+    );
     storage.stalled.store(false, Ordering::Release);
     assert_eq!(timeout(TIMEOUT, ledger.answers.receive()).await, Ok(7));
     assert_eq!(timeout(TIMEOUT, ledger.watched.receive()).await, Ok(7));

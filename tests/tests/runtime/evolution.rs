@@ -302,21 +302,23 @@ async fn each_migration_runs_once_and_an_older_program_is_refused() {
         first(wal).and(wal.migrate("balance", 2, |_: i64| Err::<i64, _>("no rate".to_owned())))
     };
     let second = |wal: &Wal| first(wal).and(wal.migrate("balance", 2, |cents: i64| Ok(cents + 1)));
-    assert!(log
-        .load("balance", 0, failing)
-        .await
-        .unwrap_err()
-        .to_string()
-        .contains("migration 2 failed: no rate"));
+    assert!(
+        log.load("balance", 0, failing)
+            .await
+            .unwrap_err()
+            .to_string()
+            .contains("migration 2 failed: no rate")
+    );
     assert_eq!(log.load("balance", 0, first).await.unwrap(), 300);
     assert_eq!(log.load("balance", 0, first).await.unwrap(), 300);
     assert_eq!(log.load("balance", 0, second).await.unwrap(), 301);
-    assert!(log
-        .load("balance", 0, first)
-        .await
-        .unwrap_err()
-        .to_string()
-        .contains("written after migration 2"));
+    assert!(
+        log.load("balance", 0, first)
+            .await
+            .unwrap_err()
+            .to_string()
+            .contains("written after migration 2")
+    );
     let wal = log.open();
     let _open = Durable::new(&wal, "other", 0).unwrap();
     assert!(
@@ -525,11 +527,13 @@ async fn pending_messages_are_delivered_in_the_new_type() {
         &wal,
         "network",
     );
-    assert!(refused
-        .err()
-        .unwrap()
-        .to_string()
-        .contains(r#"wal.migrate("network", 1"#));
+    assert!(
+        refused
+            .err()
+            .unwrap()
+            .to_string()
+            .contains(r#"wal.migrate("network", 1"#)
+    );
     wal.close().await.unwrap();
     assert!(logs[0].files() == before);
 
@@ -655,8 +659,8 @@ async fn a_replicated_variable_and_its_members_keep_their_names() {
         },
     );
     assert_eq!(retry(|section| job.read(section, &())).await, new_job(3));
-    assert!(set
-        .variable(
+    assert!(
+        set.variable(
             "job",
             renamed::Job {
                 number: 0,
@@ -664,7 +668,8 @@ async fn a_replicated_variable_and_its_members_keep_their_names() {
             }
         )
         .try_load()
-        .is_err());
+        .is_err()
+    );
     wal.migrate("set.job", 1, |job: old::Job| Ok(job.id))
         .unwrap();
     assert_eq!(set.variable("job", 0).load(), 7);

@@ -1,12 +1,12 @@
 //! Tests of the driver loop that runs archetypes: stopping, failures, panics and shared variables.
 
-use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::SeqCst};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::SeqCst};
 use std::time::Duration;
 
 use mpcal_runtime::resource::{MailboxConfig, Placeholder, Shared};
 use mpcal_runtime::{Error, MappingMacro, Node, PlainVariable, Section, StepResult};
-use mpcal_tests::pair::{constants, model, receiver, LIMIT};
+use mpcal_tests::pair::{LIMIT, constants, model, receiver};
 use tokio::time::timeout;
 
 #[tokio::test]

@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 use mpcal_runtime::host::Listener;
 use mpcal_runtime::resource::{Delivery, MailboxConfig, Mailboxes, Secret, Tls};
 use mpcal_runtime::value::Str;
-use mpcal_runtime::{conformance, Abort, Identity, MappingMacro, Node, Section};
+use mpcal_runtime::{Abort, Identity, MappingMacro, Node, Section, conformance};
 use mpcal_tests::pair::{
-    constants, model, receiver, receiver_at, sender, Faults, FaultyProxy, LIMIT,
+    Faults, FaultyProxy, LIMIT, constants, model, receiver, receiver_at, sender,
 };
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};

@@ -8,7 +8,7 @@
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use mpcal_test_support::{env_number, Cluster};
+use mpcal_test_support::{Cluster, env_number};
 use mpcal_tests::tier::scale;
 
 const LIMIT: Duration = Duration::from_secs(60);

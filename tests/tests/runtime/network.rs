@@ -10,13 +10,13 @@ use mpcal_runtime::host::Listener;
 use mpcal_runtime::resource::{
     CrdtConfig, MailboxConfig, Mailboxes, PnCounter, Replica, Replicated, ReplicatedConfig,
 };
-use mpcal_runtime::{conformance, Abort, MappingMacro, Section};
-use mpcal_tests::pair::{receiver, sender, Faults, FaultyProxy, LIMIT};
+use mpcal_runtime::{Abort, MappingMacro, Section, conformance};
+use mpcal_tests::pair::{Faults, FaultyProxy, LIMIT, receiver, sender};
 use mpcal_tests::tier::scale;
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout, Instant};
+use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
 fn config() -> MailboxConfig {
@@ -206,11 +206,7 @@ async fn aborted_sections_neither_send_nor_consume_messages() {
             let aborts = rng.u8(..3) == 0;
             let step = conformance::commit(|section| {
                 (next..next + count).try_for_each(|n| outbox.write(section, &1, n))?;
-                if aborts {
-                    Err(Abort::Retry)
-                } else {
-                    Ok(())
-                }
+                if aborts { Err(Abort::Retry) } else { Ok(()) }
             });
             match step.await {
                 Ok(()) => next += count,
@@ -229,11 +225,7 @@ async fn aborted_sections_neither_send_nor_consume_messages() {
                 let some: Vec<i64> = (0..count)
                     .map(|_| inbox.read(section, &1))
                     .collect::<Result<_, _>>()?;
-                if aborts {
-                    Err(Abort::Retry)
-                } else {
-                    Ok(some)
-                }
+                if aborts { Err(Abort::Retry) } else { Ok(some) }
             });
             match step.await {
                 Ok(some) => got.extend(some),

@@ -39,8 +39,10 @@ macro_rules! run {
 "#;
 
 /// The Rust closures for models that have an operator as a constant, by model name.
-const OPERATOR_ARGUMENTS: &[(&str, &str)] =
-    &[("raftkv", "|keys, from, to| Ok(keys.between(from, to)), |keys| Ok(keys.values().map(|content| content.size).sum())")];
+const OPERATOR_ARGUMENTS: &[(&str, &str)] = &[(
+    "raftkv",
+    "|keys, from, to| Ok(keys.between(from, to)), |keys| Ok(keys.values().map(|content| content.size).sum())",
+)];
 
 /// The prefix of an outcome line, which distinguishes it from the models' own output.
 const RESULT: &str = "=> ";

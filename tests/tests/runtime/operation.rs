@@ -3,18 +3,18 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use metrics_util::debugging::{DebugValue, DebuggingRecorder};
 use mpcal_runtime::host::Listener;
-use mpcal_runtime::resource::{output, MailboxConfig, Mailboxes, Shared};
+use mpcal_runtime::resource::{MailboxConfig, Mailboxes, Shared, output};
 use mpcal_runtime::value::EvalError;
 use mpcal_runtime::wal::WalConfig;
 use mpcal_runtime::{Node, NodeConfig, Restarts};
-use mpcal_test_support::{free_port, CommandExt};
-use mpcal_tests::pair::{constants, model, receiver, sender, LIMIT};
+use mpcal_test_support::{CommandExt, free_port};
+use mpcal_tests::pair::{LIMIT, constants, model, receiver, sender};
 use tokio::time::timeout;
 
 fn parse_error(text: &str) -> String {

@@ -8,7 +8,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use serde_json::Value;
 
-use super::signature::{definition_path, items, text, variant, Signatures};
+use super::signature::{Signatures, definition_path, items, text, variant};
 
 /// The auto traits whose implementations appear in the API listing.
 const AUTO_TRAITS: [&str; 3] = ["Send", "Sync", "Unpin"];

@@ -7,7 +7,7 @@ use std::ffi::OsString;
 use std::path::{self, Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 
 use crate::tools;
 

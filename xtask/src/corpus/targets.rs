@@ -29,13 +29,13 @@ mod tokens;
 
 use std::path::Path;
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 
 pub(super) use self::session::Options;
 use self::session::Session;
 use super::inputs::{
     self, COMMUNITY, EXAMPLES, KAFKA_SPECS, LIBRARY, OVERRIDES, PGO, PINGCAP_SPECS, RAFT,
-    RAFT_SPECS, TLAPLUS, TLA_MC,
+    RAFT_SPECS, TLA_MC, TLAPLUS,
 };
 
 /// A comparison that yields rows of the table of targets.

@@ -4,12 +4,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
+use super::Session;
 use super::network::Network;
 use super::run::{Model, Run};
-use super::Session;
 use crate::repository::{self, entries, examples, models};
 
 /// The fewest states of a public model that is worth comparing, unless it has a counterexample.

@@ -3,11 +3,11 @@
 use std::fs;
 use std::time::Duration;
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 
+use super::Session;
 use super::network::Network;
 use super::run::{Model, Outcome, Run};
-use super::Session;
 
 /// The time in which the other processes must exit after a kill. A process that is killed before it has joined is only
 /// missed after the 30 seconds for connecting.
@@ -91,7 +91,9 @@ pub(super) fn run(
         let resumed = start(later_count)?.finish()?;
         done += 1;
         let essence = resumed.essence();
-        println!("[{done}/{kill_count}] killed process {victim} of {count} after {moment} ms; {action} with {later_count}: {essence}");
+        println!(
+            "[{done}/{kill_count}] killed process {victim} of {count} after {moment} ms; {action} with {later_count}: {essence}"
+        );
         ensure!(
             results(&resumed) == results(&single),
             "expected {:?}, found {:?}",

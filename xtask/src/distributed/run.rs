@@ -5,11 +5,11 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
-use super::network::Network;
 use super::Session;
+use super::network::Network;
 
 /// A module and its configuration, with absolute paths.
 pub(super) struct Model {

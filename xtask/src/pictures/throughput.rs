@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 
 /// The systems in the chart, as (table column, legend, colour).
 const SYSTEMS: [(usize, &str, &str); 4] = [

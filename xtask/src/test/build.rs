@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
 use super::cpu::{self, Table};
@@ -105,7 +105,9 @@ impl Build {
             return;
         };
 
-        println!("warning: {library} was compiled twice; unify its dependencies in tests/features/Cargo.toml:");
+        println!(
+            "warning: {library} was compiled twice; unify its dependencies in tests/features/Cargo.toml:"
+        );
         for artifacts in builds.values() {
             let first = &artifacts[0]["features"];
             let second = &artifacts[1]["features"];

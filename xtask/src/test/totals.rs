@@ -77,7 +77,10 @@ impl fmt::Display for Totals {
         for tests in &self.left_out {
             writeln!(f, "left out: {tests}")?;
         }
-        write!(f, "left out: the full sizes (`cargo xtask nightly`) and external models (`cargo xtask corpus`)")
+        write!(
+            f,
+            "left out: the full sizes (`cargo xtask nightly`) and external models (`cargo xtask corpus`)"
+        )
     }
 }
 

@@ -7,7 +7,7 @@ use mpcal_runtime::deploy::{Cluster, Keyring};
 use mpcal_runtime::value::Str;
 
 use crate::model::Constants;
-use crate::node::{topics, value, Topic};
+use crate::node::{Topic, topics, value};
 
 /// Runs the Byzantine node `id` until the future is dropped.
 pub async fn run(cluster: Cluster<Constants>, keys: Keyring<i64>, id: i64) -> Result<()> {

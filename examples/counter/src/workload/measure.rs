@@ -19,9 +19,13 @@ pub async fn run(mut pages: Vec<Page>, changes: i64) -> Result<()> {
     times.sort_unstable();
     let median = times[times.len() / 2];
     let p99 = times[times.len() * 99 / 100];
-    println!("a vote reaches all {servers} servers in {median:.1?} (median), {p99:.1?} (99th percentile)");
+    println!(
+        "a vote reaches all {servers} servers in {median:.1?} (median), {p99:.1?} (99th percentile)"
+    );
     let (took, rate) = measure_throughput(&mut pages, changes).await?;
-    println!("{changes} concurrent views per server reached all servers in {took:.1?}, {rate:.0} a second");
+    println!(
+        "{changes} concurrent views per server reached all servers in {took:.1?}, {rate:.0} a second"
+    );
     println!("all servers converged; unacknowledged updates are resent after {RETRY:?}");
     Ok(())
 }

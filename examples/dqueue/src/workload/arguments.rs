@@ -1,7 +1,7 @@
 //! Command-line arguments.
 
 use clap::error::ErrorKind;
-use clap::{value_parser, CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, Parser, Subcommand, value_parser};
 
 use crate::model::PRODUCER;
 

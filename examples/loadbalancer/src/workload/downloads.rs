@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::{bail, Result};
+use anyhow::{Result, bail};
 use fastrand::Rng;
 use mpcal_runtime::value::Str;
 use parking_lot::Mutex;
@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use crate::files::{split, Files};
+use crate::files::{Files, split};
 use crate::model::ClientHandle;
 use crate::nodes::fetch;
 

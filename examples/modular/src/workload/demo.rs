@@ -9,7 +9,7 @@ use tokio::time::{sleep, timeout};
 
 use super::writers::Writers;
 use crate::consensus::{Constants, Deployment, ServerHandle};
-use crate::node::{connect, NODES};
+use crate::node::{NODES, connect};
 
 /// The longest wait for an election. It is generous to allow for a busy machine.
 const TIMEOUT: Duration = Duration::from_secs(60);

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 use mpcal_runtime::host::unique;
 use mpcal_runtime::value::Str;
 use tokio::task::JoinSet;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 use fastrand::Rng;
 use mpcal_runtime::value::Str;
 use parking_lot::Mutex;

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use clap::error::ErrorKind;
-use clap::{value_parser, CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, Parser, Subcommand, value_parser};
 
 use crate::model::FRONT;
 

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 use fastrand::Rng;
-use mpcal_check::linearizability::{linearize, partition, Explained, Object, Operation, Verdict};
+use mpcal_check::linearizability::{Explained, Object, Operation, Verdict, linearize, partition};
 use mpcal_runtime::value::Str;
 use parking_lot::Mutex;
 use tokio::time::sleep;

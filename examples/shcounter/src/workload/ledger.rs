@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 use parking_lot::Mutex;
 
 use crate::member::increment;

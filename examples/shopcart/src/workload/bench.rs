@@ -20,7 +20,9 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Measures each cluster size from three nodes up to `--nodes`, and prints a table.
 pub async fn run(arguments: &Arguments) -> Result<()> {
-    println!("nodes  seen by all, µs: median     99 %  bare broadcast: median     99 %  all at once, changes a second");
+    println!(
+        "nodes  seen by all, µs: median     99 %  bare broadcast: median     99 %  all at once, changes a second"
+    );
     for nodes in 3.min(arguments.nodes)..=arguments.nodes {
         let deployment =
             node::deployment(nodes).bind_cart(|shopper| shopper.replica::<AddWinsSet<Str>>());

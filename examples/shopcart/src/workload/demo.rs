@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 
 use super::arguments::Arguments;
 use super::network::FaultyNetwork;
@@ -86,7 +86,9 @@ impl Shop<'_> {
             "node 2 recovered {cart:?}, expected milk and no tea"
         );
         let took = self.heal().await?;
-        println!("node 2 was killed, recovered its cart, and caught up {took:.1?} after the partition healed");
+        println!(
+            "node 2 was killed, recovered its cart, and caught up {took:.1?} after the partition healed"
+        );
         Ok(())
     }
 
@@ -131,7 +133,9 @@ impl Shop<'_> {
         );
         let took = self.heal().await?;
         let count = self.expected.len();
-        println!("every cart is the same {took:.1?} after the last partition healed: {count} items, as expected");
+        println!(
+            "every cart is the same {took:.1?} after the last partition healed: {count} items, as expected"
+        );
         Ok(())
     }
 

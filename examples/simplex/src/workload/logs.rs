@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 use mpcal_runtime::value::Seq;
 use parking_lot::Mutex;
 

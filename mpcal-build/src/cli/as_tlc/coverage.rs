@@ -3,7 +3,7 @@
 use mpcal_check::Specification;
 use mpcal_compiler::{Sources, Span};
 
-use super::messages::{location, now, Code, Printer};
+use super::messages::{Code, Printer, location, now};
 
 /// Prints the coverage so far. `initial` has the numbers of distinct and of all initial states.
 pub(super) fn print(out: &Printer, system: &Specification, sources: &Sources, initial: [u64; 2]) {

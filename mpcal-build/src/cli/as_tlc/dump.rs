@@ -1,14 +1,14 @@
 //! The files of TLC's `-dump dot` and `-dumpTrace`.
 
-use std::collections::hash_map::{Entry, HashMap};
 use std::collections::VecDeque;
+use std::collections::hash_map::{Entry, HashMap};
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
 use mpcal_check::{Component, Specification, StateStatus, System, Verdict, Worker};
 use mpcal_values::Value;
-use serde_json::{json, Map, Value as Json};
+use serde_json::{Map, Value as Json, json};
 
 use super::flags::{DotStyle, TraceFormat};
 

@@ -352,7 +352,7 @@ impl Flags {
                 return Err(format!(
                     "more than one input file: {} and {name}",
                     self.module.display()
-                ))
+                ));
             }
         }
         Ok(())
@@ -386,7 +386,7 @@ impl Flags {
             other => {
                 return Err(format!(
                     "-dumpTrace {other} is not implemented: use json or tlc."
-                ))
+                ));
             }
         };
         self.traces.push((rest.value("-dumpTrace")?.into(), format));

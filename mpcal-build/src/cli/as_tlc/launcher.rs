@@ -33,7 +33,9 @@ pub(super) fn delegate(arguments: &[String]) -> Option<ExitCode> {
             Some(ExitCode::SUCCESS)
         }
         None => {
-            report::print(format_args!("error: mpcal-build replaces only {MAIN_CLASS}; this command needs Java in JAVA_HOME or PATH"));
+            report::print(format_args!(
+                "error: mpcal-build replaces only {MAIN_CLASS}; this command needs Java in JAVA_HOME or PATH"
+            ));
             Some(ExitCode::FAILURE)
         }
     }

@@ -6,7 +6,7 @@ use mpcal_eval::spec::{Location, Spec, Term, TermKind};
 
 use super::error_status;
 use super::flags::Flags;
-use super::messages::{extent, location, Code, Printer, Status};
+use super::messages::{Code, Printer, Status, extent, location};
 use crate::cli::limits;
 
 /// A finished search, with everything that is needed to describe it.
@@ -172,7 +172,9 @@ impl Outcome<'_> {
         let counts = format!("{generated} states generated, {distinct} distinct states found");
         if is_by_walks {
             let seed = flags.seed;
-            let text = format!("The number of states generated: {generated}\nSimulation using seed {seed} and aril 0");
+            let text = format!(
+                "The number of states generated: {generated}\nSimulation using seed {seed} and aril 0"
+            );
             out.info(Code::StatisticsSimulation, &text);
         } else if flags.depth_first.is_some() {
             out.info(Code::StatisticsDepthFirst, &format!("{counts}."));

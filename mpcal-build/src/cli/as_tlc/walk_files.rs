@@ -2,13 +2,13 @@
 
 use std::ops::ControlFlow;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::{fs, io};
 
 use mpcal_check::State;
 
-use super::verdict::{variables, TracePrinter};
+use super::verdict::{TracePrinter, variables};
 
 /// The writer of the files `PREFIX_WORKER_WALK`.
 pub(super) struct WalkFiles<'w> {

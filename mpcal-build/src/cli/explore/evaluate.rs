@@ -14,8 +14,8 @@ use mpcal_eval::spec::{Behaviour, Builtin, NamedTerm, Spec, Term, TermKind};
 use mpcal_eval::{Evaluator, Program, SetupError};
 use mpcal_values::Value;
 
-use crate::cli::route;
 use crate::Config;
+use crate::cli::route;
 
 /// The limits of one evaluation.
 const TIME_LIMIT: Duration = Duration::from_secs(5);

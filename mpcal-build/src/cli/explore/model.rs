@@ -7,12 +7,12 @@ use mpcal_compiler::mentions_mpcal_block;
 use mpcal_view::{Document, Live, Origin};
 
 use super::evaluate::Scope;
+use crate::Config;
 use crate::cli::page::{self, Page};
 use crate::cli::route::{self, Presentation, Route};
 use crate::cli::scenario::ScenarioFlags;
 use crate::cli::walk::{self, Stepper};
-use crate::cli::{limits, report, Exit, MessageFormat};
-use crate::Config;
+use crate::cli::{Exit, MessageFormat, limits, report};
 
 /// The maximum number of enabled steps that the page offers.
 const MAX_CHOICES: usize = 1_000;

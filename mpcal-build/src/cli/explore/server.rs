@@ -6,7 +6,7 @@
 use std::convert::Infallible;
 use std::io;
 use std::net::{Ipv4Addr, TcpListener};
-use std::sync::{mpsc, Arc};
+use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
@@ -148,7 +148,7 @@ async fn serve(
             match body.map_err(|_| refuse(408, "the request took too long to arrive"))? {
                 Ok(body) => Request::Call(body.to_bytes().to_vec()),
                 Err(error) if error.is::<LengthLimitError>() => {
-                    return Err(refuse(413, "the request exceeds 64 KiB"))
+                    return Err(refuse(413, "the request exceeds 64 KiB"));
                 }
                 Err(_) => return Err(refuse(400, "the request is incomplete")),
             }

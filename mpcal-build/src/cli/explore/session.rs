@@ -15,13 +15,13 @@
 
 use mpcal_check::State;
 use mpcal_view::{Document, Json, Live};
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 use super::model::{Loader, Model};
 use super::server::{Reply, Request};
 use crate::cli::walk::Stepper;
 use crate::cli::watch::{self, Stamps};
-use crate::cli::{report, Exit};
+use crate::cli::{Exit, report};
 
 /// A step that the user has taken, in a form that another version of the model can repeat.
 struct Taken {

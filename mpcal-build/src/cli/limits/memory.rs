@@ -7,7 +7,7 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use mpcal_check::{available_memory, Progress};
+use mpcal_check::{Progress, available_memory};
 
 /// The free memory at which the watchdog ends the process. A search stops by itself at twice this amount or more.
 const MIN_FREE_BYTES: u64 = 32 << 20;

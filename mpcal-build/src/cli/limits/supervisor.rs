@@ -12,12 +12,12 @@ use std::process::{self, Command, ExitStatus};
 use std::sync::atomic::Ordering;
 
 use nix::sys::prctl::set_pdeathsig;
-use nix::sys::resource::{getrlimit, Resource, RLIM_INFINITY};
-use nix::sys::signal::{kill, Signal};
+use nix::sys::resource::{RLIM_INFINITY, Resource, getrlimit};
+use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use super::memory::Counts;
-use super::{is_supervised, INTERRUPTED, SUPERVISOR};
+use super::{INTERRUPTED, SUPERVISOR, is_supervised};
 use crate::cli::Exit;
 
 /// Returns `true` if the address space or the data of this process is limited.

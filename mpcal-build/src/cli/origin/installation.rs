@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::Origin;
-use crate::cli::report::{path_error, PathError};
+use crate::cli::report::{PathError, path_error};
 
 /// The facts from which the source of an executable is deduced.
 pub(super) struct Installation {
@@ -173,7 +173,9 @@ mod tests {
     }
 
     fn record(source: &str) -> String {
-        format!("[v1]\n\"a 1.0.0 (git+file:///a#{COMMIT})\" = []\n\"mpcal-build 0.1.0 ({source})\" = []\n")
+        format!(
+            "[v1]\n\"a 1.0.0 (git+file:///a#{COMMIT})\" = []\n\"mpcal-build 0.1.0 ({source})\" = []\n"
+        )
     }
 
     #[test]
@@ -209,8 +211,10 @@ mod tests {
             record("path+file:///m"),
             "not TOML".to_owned(),
         ] {
-            assert!(from_git(".crates.toml", &text)
-                .is_err_and(|help| help.contains("--mpcal URL#c7d97eb")));
+            assert!(
+                from_git(".crates.toml", &text)
+                    .is_err_and(|help| help.contains("--mpcal URL#c7d97eb"))
+            );
         }
     }
 
@@ -240,10 +244,12 @@ mod tests {
             sources: "/no/such/mpcal-build".into(),
             ..Installation::current()
         };
-        assert!(moved
-            .origin()
-            .unwrap_err()
-            .help
-            .is_some_and(|help| help.contains("--mpcal DIR")));
+        assert!(
+            moved
+                .origin()
+                .unwrap_err()
+                .help
+                .is_some_and(|help| help.contains("--mpcal DIR"))
+        );
     }
 }

@@ -8,12 +8,12 @@ use std::path::Path;
 use mpcal_check::{Component, ComponentValue, Explanation, State};
 use mpcal_compiler::counterexample::{self, Behaviour, Origins, Verdict};
 use mpcal_compiler::eval::{Program, State as ModelState};
-use mpcal_compiler::{with_stack, Compilation, Source, SpecCompilation};
+use mpcal_compiler::{Compilation, Source, SpecCompilation, with_stack};
 use mpcal_view::{Document, Origin, Outcome, OutcomeKind};
 
-use super::{actions, processes, tlc_value, Model, Page};
-use crate::cli::{report, Exit, MessageFormat};
+use super::{Model, Page, actions, processes, tlc_value};
 use crate::Config;
+use crate::cli::{Exit, MessageFormat, report};
 
 /// Writes the page for TLC's `output` on the module `file` to `path`.
 pub(in crate::cli) fn write(
@@ -68,7 +68,7 @@ fn outcome(behaviour: &Behaviour, output: &str) -> Outcome {
             return Outcome::new(
                 OutcomeKind::Incomplete,
                 "TLC's output ends before its verdict",
-            )
+            );
         }
         Some(_) if behaviour.cycle.is_some() => OutcomeKind::Liveness,
         Some(first) if first.starts_with("Invariant ") => OutcomeKind::Invariant,

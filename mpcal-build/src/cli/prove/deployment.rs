@@ -5,11 +5,11 @@
 use std::path::Path;
 
 use mpcal_compiler::diagnostic::{Diagnostic, Severity};
-use mpcal_compiler::{with_stack, SpecCompilation};
+use mpcal_compiler::{SpecCompilation, with_stack};
 
-use crate::cli::verify::proof_assumptions;
-use crate::cli::{report, Exit, MessageFormat};
 use crate::Config;
+use crate::cli::verify::proof_assumptions;
+use crate::cli::{Exit, MessageFormat, report};
 
 #[derive(Default)]
 pub(super) struct Deployment {

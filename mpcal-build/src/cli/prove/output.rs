@@ -4,14 +4,14 @@ use std::path::Path;
 
 use mpcal_check::{Specification, SpecificationOptions};
 use mpcal_compiler::diagnostic::Diagnostic;
-use mpcal_compiler::{with_stack, Sources, SpecCompilation};
+use mpcal_compiler::{Sources, SpecCompilation, with_stack};
 use mpcal_prove::{Counterexample, Report, Verdict};
 use mpcal_view::{Document, Origin, Outcome, OutcomeKind};
-use serde_json::{json, Value as Json};
+use serde_json::{Value as Json, json};
 
 use crate::cli::page::{Model, Page};
 use crate::cli::verify::{explanation_json, named_json, states_json};
-use crate::cli::{files, report, Exit, MessageFormat};
+use crate::cli::{Exit, MessageFormat, files, report};
 
 /// The number of diagnostics that the text shows.
 const MAX_SHOWN: usize = 20;

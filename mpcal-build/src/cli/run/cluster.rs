@@ -9,7 +9,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use crate::cli::report::{path_error, PathError};
+use crate::cli::report::{PathError, path_error};
 
 /// The name of the generated cluster file in the data directory.
 const GENERATED: &str = "mpcal-run.toml";

@@ -89,7 +89,9 @@ impl Command {
         let after_queue = request
             .split_once(char::is_whitespace)
             .filter(|_| !request.starts_with(['{', '[', '"']));
-        match serde_json::from_str::<serde_json::Value>(after_queue.map_or(request, |(_, json)| json)) {
+        match serde_json::from_str::<serde_json::Value>(
+            after_queue.map_or(request, |(_, json)| json),
+        ) {
             Ok(_) => Ok(Self::Send(node, request.to_owned())),
             Err(error) => Err(format!(
                 "the request is not JSON: {error}; write a string as \"text\" and a record as {{\"field\": 1}}"

@@ -3,12 +3,12 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use crate::Config;
 use crate::cli::cargo::{self, GeneratedCrate};
 use crate::cli::files::directory;
 use crate::cli::origin::Origin;
-use crate::cli::report::{self, path_error, PathError};
+use crate::cli::report::{self, PathError, path_error};
 use crate::cli::{Exit, MessageFormat};
-use crate::Config;
 
 const MAIN: &str = "\
 //! A node with no Rust code of its own. `mpcal-build run` writes and builds this file.

@@ -11,7 +11,7 @@ use super::cluster::Cluster;
 use super::command::{Command, HELP};
 use super::console::Console;
 use super::process::Process;
-use crate::cli::{report, Exit, MessageFormat};
+use crate::cli::{Exit, MessageFormat, report};
 
 /// The interval at which the supervisor looks for nodes that have become ready or have exited.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -95,7 +95,7 @@ pub(super) fn run(cluster: &Cluster, grace: Duration, format: MessageFormat) -> 
                 None,
                 &format!("cannot handle signals: {message}"),
                 None,
-            )
+            );
         }
     };
     let names: Vec<_> = cluster
@@ -247,7 +247,7 @@ impl Supervisor<'_> {
                 self.start_with(node, &["--set-aside", &ids])
             }
             Command::Start(node) | Command::SetAside(node, _) => {
-                return Err(format!("{} is already running", self.names[node]))
+                return Err(format!("{} is already running", self.names[node]));
             }
             Command::Restart(node) => self.stop(node, true),
         }

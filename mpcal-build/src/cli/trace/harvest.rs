@@ -11,7 +11,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use super::super::files::print;
-use super::super::{report, Exit, MessageFormat};
+use super::super::{Exit, MessageFormat, report};
 use super::read;
 
 /// Run a system repeatedly with random pauses, and keep the step logs of distinct runs.

@@ -8,7 +8,7 @@
 use mpcal_check::trace::{ProcessLog, Step};
 use mpcal_values::steps::Access;
 use mpcal_values::{Seq, Value};
-use serde_json::{json, Map, Value as Json};
+use serde_json::{Map, Value as Json, json};
 
 use crate::cli::values::{from_json, to_json};
 
@@ -203,7 +203,7 @@ fn parse_step(fields: &Map<String, Json>) -> Result<(String, Value, Step), Strin
             _ => {
                 return Err(format!(
                     "`restart` is {restart}, not \"volatile\" or \"durable\""
-                ))
+                ));
             }
         };
     }
@@ -221,7 +221,7 @@ fn parse_access(json: &Json) -> Result<Access, String> {
         _ => {
             return Err(format!(
                 "`{json}` must have either `read` or `write`, with the name of a parameter"
-            ))
+            ));
         }
     };
     let value = |name: &str| fields.get(name).map(from_json).transpose();

@@ -1,7 +1,7 @@
 //! The remarks that follow the verdict of `trace check`: unchecked accesses, and the restarts before a mismatch.
 
 use mpcal_check::trace::{Divergence, Recording, Validation, Verdict};
-use serde_json::{json, Value as Json};
+use serde_json::{Value as Json, json};
 
 pub(super) struct Remarks<'v> {
     unchecked: &'v [String],

@@ -6,12 +6,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use mpcal_check::trace::{ProcessLog, Recording, Step};
-use mpcal_compiler::recorded::{TraceSpecification, DEFINITIONS, UNEXPLAINED};
+use mpcal_compiler::recorded::{DEFINITIONS, TraceSpecification, UNEXPLAINED};
 use mpcal_compiler::trees::{Model, Standard};
 use mpcal_values::steps::Access;
-use mpcal_values::{opaque, Set, Str, Value};
+use mpcal_values::{Set, Str, Value, opaque};
 
-use super::super::{report, Exit, MessageFormat};
+use super::super::{Exit, MessageFormat, report};
 use super::LogArguments;
 use crate::Config;
 
@@ -58,7 +58,10 @@ impl Tla {
                 .flat_map(|process| &process.steps)
         };
         if steps().any(|step| step.starts_again) {
-            return Err(fail("the logs contain a process that crashed and restarted, which `trace tla` does not support; use `trace check`", None));
+            return Err(fail(
+                "the logs contain a process that crashed and restarted, which `trace tla` does not support; use `trace check`",
+                None,
+            ));
         }
         if steps()
             .flat_map(Step::accesses)

@@ -3,10 +3,10 @@
 use std::path::Path;
 
 use mpcal_check::trace::Recording;
-use mpcal_compiler::{has_plain_algorithm, mentions_mpcal_block, Compilation, Source};
+use mpcal_compiler::{Compilation, Source, has_plain_algorithm, mentions_mpcal_block};
 
-use crate::cli::{report, Exit, MessageFormat};
 use crate::Config;
+use crate::cli::{Exit, MessageFormat, report};
 
 const HELP: &str = "pass the model that the program was built from";
 

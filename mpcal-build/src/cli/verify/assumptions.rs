@@ -10,7 +10,7 @@ use mpcal_compiler::trees::{
 };
 use mpcal_compiler::{Compilation, Span};
 use mpcal_eval::spec::Spec;
-use serde_json::{json, Value as Json};
+use serde_json::{Value as Json, json};
 
 /// The number of characters after which a quoted expression is cut short.
 const MAX_QUOTE_LEN: usize = 60;

@@ -10,12 +10,12 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
 use std::{env, fs};
 
-use mpcal_check::distributed::{self, Cluster, Usage, MAX_PROCESSES};
 use mpcal_check::Report;
+use mpcal_check::distributed::{self, Cluster, MAX_PROCESSES, Usage};
 use serde_json::json;
 
 use super::parse_duration;
-use crate::cli::{limits, report, Exit, MessageFormat};
+use crate::cli::{Exit, MessageFormat, limits, report};
 
 /// The variable that makes a command one of the processes that `--processes` has started. It holds the index of the
 /// process and all addresses, separated by spaces.

@@ -4,8 +4,8 @@
 
 use std::path::Path;
 
-use crate::cli::route::{self, Subject};
 use crate::Config;
+use crate::cli::route::{self, Subject};
 
 /// The assumption of a model that only the fast path can check, and that so has no translation to compare with.
 const UNCOMPARED: &str = "the configuration's own specification or view hides no run";

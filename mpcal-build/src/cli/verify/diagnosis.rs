@@ -3,7 +3,7 @@
 use mpcal_check::{Excerpt, Explanation, ExplanationStep, Vacuity, VacuityFinding};
 use mpcal_compiler::diagnostic::count_of;
 use mpcal_values::Value;
-use serde_json::{json, Value as Json};
+use serde_json::{Value as Json, json};
 
 /// The number of findings of one kind that the text lists.
 const MAX_LISTED: usize = 10;

@@ -3,15 +3,15 @@
 use std::path::Path;
 
 use mpcal_check::{Report, SearchOptions, State, Verdict};
-use mpcal_compiler::diagnostic::Severity;
 use mpcal_compiler::Sources;
+use mpcal_compiler::diagnostic::Severity;
 use mpcal_view::{Document, Origin};
 
-use super::findings::Findings;
 use super::Verify;
+use super::findings::Findings;
 use crate::cli::files::print;
 use crate::cli::page::{self, Model, Page};
-use crate::cli::{graph, itf, limits, report, Exit, MessageFormat};
+use crate::cli::{Exit, MessageFormat, graph, itf, limits, report};
 
 /// Prints the report, writes the files that `flags` ask for, and returns the exit status.
 pub(super) fn deliver(

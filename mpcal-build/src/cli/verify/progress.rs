@@ -71,7 +71,9 @@ pub(super) fn show(progress: Progress, has_violation: bool, format: MessageForma
         let rate = distinct as f64 / elapsed.as_secs_f64().max(0.001);
         let line = match phase {
             Phase::States => {
-                format!("{generated} states generated, {distinct} distinct, {rate:.0} per second; {left} left at depth {depth}")
+                format!(
+                    "{generated} states generated, {distinct} distinct, {rate:.0} per second; {left} left at depth {depth}"
+                )
             }
             Phase::Walks if has_violation => {
                 "shrinking a counterexample; press Ctrl-C to see it now".to_owned()

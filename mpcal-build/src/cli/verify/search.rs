@@ -15,13 +15,13 @@ use super::assumptions::{self, Assumption, Scope};
 use super::findings::Findings;
 use super::hints::Hints;
 use super::reductions::Reductions;
-use super::{configured, output, progress, Verify};
+use super::{Verify, configured, output, progress};
+use crate::Config;
 use crate::cli::compiled::Linked;
 use crate::cli::host::ProcessHost;
 use crate::cli::page::{self, Model};
 use crate::cli::route::{self, Route, Subject};
-use crate::cli::{files, graph, limits, replay, report, Exit, MessageFormat};
-use crate::Config;
+use crate::cli::{Exit, MessageFormat, files, graph, limits, replay, report};
 
 /// The time after `--max-time` at which the process exits even if the search has not returned.
 const OVERTIME: Duration = Duration::from_millis(900);
@@ -148,8 +148,9 @@ impl<'r> Run<'r> {
         };
 
         // The checkpoint, the dump and the other processes belong to the first search.
-        let reason =
-            format!("the expression at {quantifier} may fail or take too long in another order of the elements");
+        let reason = format!(
+            "the expression at {quantifier} may fail or take too long in another order of the elements"
+        );
         if searched.options.keep.is_some()
             || searched.options.dump.is_some()
             || searched.findings.cluster.is_some()

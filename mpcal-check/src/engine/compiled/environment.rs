@@ -15,8 +15,8 @@ use std::sync::Arc;
 use fastrand::Rng;
 use mpcal_runtime::value::{Data, EvalError, Value};
 use mpcal_runtime::{
-    initial_states, record_accesses, Abort, Access, AccessRecorder, Archetype, MappingMacro, Model,
-    Section, StepResult,
+    Abort, Access, AccessRecorder, Archetype, MappingMacro, Model, Section, StepResult,
+    initial_states, record_accesses,
 };
 use parking_lot::Mutex;
 

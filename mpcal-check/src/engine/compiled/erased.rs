@@ -3,8 +3,8 @@
 use mpcal_runtime::Model;
 use mpcal_values::{EvalError, Value};
 
-use super::component::Components;
 use super::Compiled;
+use super::component::Components;
 use crate::engine::code::{Code, Machine};
 use crate::model::system::System;
 

@@ -5,7 +5,7 @@ use mpcal_compiler::eval::{Arm, Branch, Fairness, State, StateView};
 use mpcal_compiler::{Sources, Span};
 use mpcal_values::Value;
 
-use super::{describe_fault, file_and_line, ModelContext};
+use super::{ModelContext, describe_fault, file_and_line};
 
 /// The end of the title of the step in which a member leaves its open set. The member's name precedes it.
 const LEAVES: &str = " leaves";

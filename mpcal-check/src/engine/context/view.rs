@@ -9,7 +9,7 @@ use mpcal_eval::spec::Spec;
 use mpcal_eval::{Error, ErrorKind, Evaluator};
 use mpcal_values::Value;
 
-use super::{describe_fault, file_and_line, ModelContext};
+use super::{ModelContext, describe_fault, file_and_line};
 use crate::engine::excerpt::span;
 use crate::model::system::{Component, ComponentValue, Failure};
 

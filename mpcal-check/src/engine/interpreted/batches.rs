@@ -9,10 +9,10 @@ use mpcal_eval::Evaluator;
 
 use super::engine::Archetypes;
 use crate::engine::memo::{
-    local_state, MemoClient, MemoTable, Outcomes, SectionRunner, StateDelta,
+    MemoClient, MemoTable, Outcomes, SectionRunner, StateDelta, local_state,
 };
-use crate::engine::specification::fast_path::FastPath;
 use crate::engine::specification::SpecificationContext;
+use crate::engine::specification::fast_path::FastPath;
 use crate::model::system::StateVector;
 
 /// The number of states after which a thread reviews its hit rate.

@@ -8,7 +8,7 @@ use super::engine::Archetypes;
 use super::warnings;
 use crate::engine::context::ModelContext;
 use crate::engine::specification::fast_path::{ArchetypeCheckpoint, FastPathRecords};
-use crate::model::fingerprint::{checksum, Fingerprint};
+use crate::model::fingerprint::{Fingerprint, checksum};
 
 impl FastPathRecords for Archetypes {
     fn save_warnings_beside(&self, checkpoint: Option<&Path>) {
@@ -45,17 +45,34 @@ impl FastPathRecords for Archetypes {
             .filter(|saved| saved.model == model(&self.model))
             .ok_or(MISMATCH)?;
 
-        match (self.generated.as_ref().map(|generated| &generated.code), saved.generated) {
+        match (
+            self.generated.as_ref().map(|generated| &generated.code),
+            saved.generated,
+        ) {
             (None, None) => {}
-            (None, Some(_)) => return Err("the checkpoint was written by a search of the compiled code: resume with `--compiled`"),
-            (Some(_), None) => return Err("the checkpoint was written by the interpreter: resume without `--compiled`"),
+            (None, Some(_)) => {
+                return Err(
+                    "the checkpoint was written by a search of the compiled code: resume with `--compiled`",
+                );
+            }
+            (Some(_), None) => {
+                return Err(
+                    "the checkpoint was written by the interpreter: resume without `--compiled`",
+                );
+            }
             (Some(code), Some((text, _))) if text != checksum(code.text.as_bytes()) => {
-                return Err("the checkpoint was written by different generated code: start a new search");
+                return Err(
+                    "the checkpoint was written by different generated code: start a new search",
+                );
             }
             (Some(code), Some((_, values))) => {
                 let machine = (code.machine)().map_err(|_| MISMATCH)?;
                 let counts = machine.restore(&values).ok_or(MISMATCH)?;
-                if counts.iter().zip(greatest).any(|(count, id)| *id as usize >= *count) {
+                if counts
+                    .iter()
+                    .zip(greatest)
+                    .any(|(count, id)| *id as usize >= *count)
+                {
                     return Err(MISMATCH);
                 }
             }

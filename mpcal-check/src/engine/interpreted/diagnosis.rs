@@ -3,14 +3,14 @@
 use std::sync::atomic::Ordering;
 
 use foldhash::HashSet;
+use mpcal_compiler::Span;
 use mpcal_compiler::diagnostic::count_of;
 use mpcal_compiler::eval::{Arm, Process, Program, UntakenBranch};
-use mpcal_compiler::Span;
 use mpcal_eval::Probes;
 use mpcal_values::Value;
 
-use super::engine::Archetypes;
 use super::Interpreted;
+use super::engine::Archetypes;
 use crate::engine::context::ModelContext;
 use crate::engine::excerpt::Excerpt;
 use crate::engine::explanation::Explanation;

@@ -1,8 +1,8 @@
 //! The [`FastPath`] of an MPCal model: its successors, from the evaluator or from generated code.
 
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use foldhash::HashMap;
 use mpcal_compiler::diagnostic::Diagnostic;
@@ -16,10 +16,10 @@ use super::batches::{EvaluatorRunner, StepCache};
 use super::generated::{GeneratedCode, GeneratedRunner};
 use super::{diagnosis, warnings};
 use crate::engine::context::display::BranchCounts;
-use crate::engine::context::{describe_fault, ModelContext};
+use crate::engine::context::{ModelContext, describe_fault};
 use crate::engine::memo::{MemoClient, MemoTable};
-use crate::engine::specification::fast_path::{FastPath, FastWorker};
 use crate::engine::specification::SpecificationContext;
+use crate::engine::specification::fast_path::{FastPath, FastWorker};
 use crate::engine::vacuity::Vacuity;
 use crate::model::expansion::{Expansion, ExpansionView};
 use crate::model::report::Report;

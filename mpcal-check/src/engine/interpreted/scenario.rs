@@ -4,7 +4,7 @@
 //! Searches explore such a model's TLA+ translation, as `verify` does. Simulations and trace validation keep using the
 //! archetypes.
 
-use mpcal_compiler::{with_stack, Compilation};
+use mpcal_compiler::{Compilation, with_stack};
 use mpcal_values::EvalError;
 
 use super::Interpreted;

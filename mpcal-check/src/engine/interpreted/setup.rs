@@ -6,17 +6,17 @@ use std::sync::Arc;
 use mpcal_compiler::eval::{
     ConfiguredProperty, Fault, Obligation, ProcessSystem, Program, Role, State, Suspects,
 };
-use mpcal_compiler::{with_stack, Compilation, Sources};
+use mpcal_compiler::{Compilation, Sources, with_stack};
 use mpcal_eval::Evaluator;
 use mpcal_values::{EvalError, Value};
 use parking_lot::Mutex;
 
+use super::Interpreted;
 use super::engine::Archetypes;
 use super::generated::{GeneratedCode, GeneratedStates};
-use super::Interpreted;
 use crate::engine::code::Code;
 use crate::engine::context::{
-    describe_fault, file_and_line, ModelContext, NamedPredicate, PredicateKind,
+    ModelContext, NamedPredicate, PredicateKind, describe_fault, file_and_line,
 };
 use crate::engine::excerpt::span;
 use crate::engine::specification::Specification;

@@ -7,18 +7,18 @@
 use std::hash::{BuildHasher, Hash, Hasher};
 use std::rc::Rc;
 
-use foldhash::fast::FixedState;
 use foldhash::HashMap;
+use foldhash::fast::FixedState;
 use imbl::{OrdMap, Vector};
+use mpcal_compiler::Sources;
 use mpcal_compiler::eval::{
     AccessKind, CrashState, Effects, Process, Program, State, StateView, Transition,
 };
-use mpcal_compiler::Sources;
-use mpcal_values::steps::Access;
 use mpcal_values::Value;
+use mpcal_values::steps::Access;
 
 use super::Interpreted;
-use crate::engine::context::{describe_fault, PredicateKind};
+use crate::engine::context::{PredicateKind, describe_fault};
 use crate::model::system::{Component, Failure};
 
 /// The limit on the work for a step that is missing from the recorded trace. Trace validation has to guess the
@@ -97,7 +97,7 @@ fn hash_parts(value: &Value, budget: usize, hasher: &mut impl Hasher) {
         ),
         Value::Function(function) => (function.len(), function.values().take(budget).collect()),
         Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) => {
-            return value.hash(hasher)
+            return value.hash(hasher);
         }
     };
     len.hash(hasher);

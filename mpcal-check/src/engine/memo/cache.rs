@@ -18,7 +18,7 @@
 use super::local_buffer::{CacheEntry, LocalBuffer};
 use super::local_state;
 use super::outcomes::SuccessorsId;
-use crate::collections::table::{prefetch_index, Table, OCCUPIED, PAYLOAD_BITS};
+use crate::collections::table::{OCCUPIED, PAYLOAD_BITS, Table, prefetch_index};
 use crate::model::fingerprint::{bit, factor};
 use crate::model::system::StateVector;
 

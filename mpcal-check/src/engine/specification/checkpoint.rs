@@ -4,9 +4,9 @@ use std::sync::atomic::Ordering;
 
 use serde::{Deserialize, Serialize};
 
+use super::Specification;
 use super::fast_path::ArchetypeCheckpoint;
 use super::inputs::Inputs;
-use super::Specification;
 use crate::model::fingerprint::Fingerprint;
 
 #[derive(Serialize, Deserialize)]
@@ -102,7 +102,9 @@ impl Specification {
             .seed
             .filter(|seed| !context.program.resume_seed(*seed))
         {
-            return Err(format!("the search has made random choices with the seed {seed}: resume with the same seed"));
+            return Err(format!(
+                "the search has made random choices with the seed {seed}: resume with the same seed"
+            ));
         }
         if header.identity != self.identity() {
             return Err(format!(

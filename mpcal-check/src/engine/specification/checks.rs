@@ -9,8 +9,8 @@ use std::sync::atomic::Ordering;
 
 use mpcal_eval::{Check, Error, ErrorKind, Evaluator, Temporal};
 
-use super::exclusion::EXCLUDED;
 use super::SpecificationContext;
+use super::exclusion::EXCLUDED;
 use crate::model::system::{Action, Failure, StateStatus, StateVector};
 
 /// The action property that a step violates, if any, or the error from evaluating one.

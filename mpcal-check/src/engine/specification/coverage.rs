@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use mpcal_compiler::Span;
 use mpcal_eval::Successor;
 
-use super::{span, terms, Specification};
+use super::{Specification, span, terms};
 
 /// The counters of one action, which all threads share.
 #[derive(Default)]

@@ -3,8 +3,8 @@
 use std::sync::atomic::Ordering;
 
 use mpcal_compiler::with_stack;
-use mpcal_eval::spec::{NamedTerm, Spec, Term};
 use mpcal_eval::Evaluator;
+use mpcal_eval::spec::{NamedTerm, Spec, Term};
 use mpcal_values::Value;
 
 use super::Specification;
@@ -12,7 +12,7 @@ use crate::engine::context::view::written_span;
 use crate::engine::excerpt::Excerpt;
 use crate::engine::explanation::{Explanation, ExplanationStep};
 use crate::engine::vacuity::{Vacuity, VacuityFinding, VacuityKind};
-use crate::model::report::{is_shortened, Report, State};
+use crate::model::report::{Report, State, is_shortened};
 use crate::model::system::{StateVector, System};
 use crate::search::liveness::CutOff;
 

@@ -4,17 +4,17 @@
 
 use std::sync::atomic::Ordering;
 
-use mpcal_eval::spec::Location;
 use mpcal_eval::Difference;
+use mpcal_eval::spec::Location;
 
-use super::fast_path::{FastPath, FastPathRecords};
 use super::Specification;
+use super::fast_path::{FastPath, FastPathRecords};
 use crate::distributed::system::{Distributable, ValueCodec};
 use crate::distributed::{self, Cluster, Error, Usage};
 use crate::model::fingerprint::Fingerprint;
 use crate::model::report::Report;
-use crate::search::limits::Progress;
 use crate::search::SearchOptions;
+use crate::search::limits::Progress;
 
 /// The flags of the probes, the numbers of witnesses for `_POSSIBLE`, the range and name of each difference from TLC, and
 /// the record of the branches of archetypes.

@@ -4,8 +4,8 @@
 //! evaluator and in plain buffers, so that the loop over them makes none.
 
 use std::path::Path;
-use std::sync::atomic::AtomicBool;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use mpcal_compiler::diagnostic::Diagnostic;
 use mpcal_compiler::eval::State;
@@ -15,8 +15,8 @@ use mpcal_values::EvalError;
 use serde::{Deserialize, Serialize};
 
 use super::SpecificationContext;
-use crate::engine::context::display::BranchCounts;
 use crate::engine::context::ModelContext;
+use crate::engine::context::display::BranchCounts;
 use crate::engine::vacuity::Vacuity;
 use crate::model::expansion::{Expansion, ExpansionView};
 use crate::model::report::Report;
@@ -36,7 +36,7 @@ pub(crate) trait FastPath: FastPathRecords + Send + Sync {
     fn runs_generated_code(&self) -> bool;
 
     fn worker(self: Arc<Self>, evaluator: &mut Evaluator)
-        -> Result<Box<dyn FastWorker>, EvalError>;
+    -> Result<Box<dyn FastWorker>, EvalError>;
 
     /// Returns the failure for an error in the step of `process` from the evaluator's current state.
     fn step_failure(

@@ -12,7 +12,7 @@ use mpcal_values::Value;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
-use super::records::{record, ActionRecords};
+use super::records::{ActionRecords, record};
 use super::terms;
 use crate::model::system::StateVector;
 

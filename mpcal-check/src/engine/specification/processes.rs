@@ -9,8 +9,8 @@ use mpcal_values::{EvalError, Value};
 
 use super::worker::SpecificationWorker;
 use super::{Specification, SpecificationContext};
-use crate::engine::context::view::ProcessView;
 use crate::engine::context::ModelContext;
+use crate::engine::context::view::ProcessView;
 use crate::model::expansion::Expansion;
 use crate::model::report::Report;
 use crate::model::system::{ComponentValue, Failure, StateStatus};

@@ -7,7 +7,7 @@ use mpcal_eval::spec::{Location, Spec};
 use mpcal_eval::{Evaluator, Program};
 use mpcal_values::Value;
 
-use super::{span, terms, Specification};
+use super::{Specification, span, terms};
 use crate::model::report::{State, Verdict};
 use crate::model::system::ComponentValue;
 
@@ -175,10 +175,12 @@ impl Specification {
         let mut evaluator = Evaluator::new(program.clone());
         evaluator.mute(true);
 
-        let mut actions = vec![records
-            .initial
-            .clone()
-            .unwrap_or_else(|| records.of_step(0, Vec::new()))];
+        let mut actions = vec![
+            records
+                .initial
+                .clone()
+                .unwrap_or_else(|| records.of_step(0, Vec::new())),
+        ];
         for (from, state) in states[1..].iter().enumerate() {
             let text = state.step.as_ref().map_or("", |(_, text)| text);
             let name = text.split_once('(').map_or(text, |(name, _)| name);

@@ -4,10 +4,10 @@
 
 use mpcal_compiler::diagnostic::Diagnostic;
 use mpcal_compiler::with_stack;
-use mpcal_eval::reduction::{Finding, FindingKind, Reduction, ReductionOptions};
 use mpcal_eval::ProgramSource;
+use mpcal_eval::reduction::{Finding, FindingKind, Reduction, ReductionOptions};
 
-use super::{span, Specification};
+use super::{Specification, span};
 use crate::engine::excerpt::Excerpt;
 
 /// A reduction or the reason why one does not apply, with the expression that it refers to.

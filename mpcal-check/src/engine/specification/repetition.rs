@@ -4,8 +4,8 @@ use std::sync::atomic::Ordering;
 
 use mpcal_eval::{Check, Evaluator};
 
-use super::worker::SpecificationWorker;
 use super::Specification;
+use super::worker::SpecificationWorker;
 use crate::model::system::{Failure, StateVector, Worker};
 
 fn has_name(checks: &[Check], name: &str) -> bool {

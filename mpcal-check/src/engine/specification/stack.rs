@@ -7,20 +7,20 @@ use std::ops::ControlFlow;
 
 use foldhash::HashSet;
 
-use super::worker::SpecificationWorker;
 use super::Specification;
+use super::worker::SpecificationWorker;
 use crate::model::expansion::Expansion;
 use crate::model::fingerprint::Fingerprint;
 use crate::model::report::Report;
 use crate::model::system::{Action, Failure, StateStatus, System, Worker};
 use crate::model::violation::Violation;
-use crate::search::breadth_first::{merge_coverage, Continuation, Counterexample, SearchResult};
+use crate::search::breadth_first::{Continuation, Counterexample, SearchResult, merge_coverage};
 use crate::search::dump::Dump;
 use crate::search::limits::{Deadline, Phase, Progress, ProgressReporter};
 use crate::search::liveness::monitor::LivenessMonitor;
 use crate::search::liveness::recorder::Recorder;
 use crate::search::pool::WorkerPool;
-use crate::search::{conclude, states, Details, Error, SearchOptions};
+use crate::search::{Details, Error, SearchOptions, conclude, states};
 
 /// A state with the action that leads to it. The action of an initial state has no meaning.
 type Step = (Action, Vec<u32>);

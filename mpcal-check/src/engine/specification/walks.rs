@@ -28,7 +28,7 @@ pub(super) use self::dependence::Dependence;
 use self::session::{Lane, Session};
 use self::uniform::TlcWalks;
 use self::walker::{Fault, Finding, Walker};
-use super::{terms, Specification};
+use super::{Specification, terms};
 use crate::model::report::{Report, State, Verdict};
 use crate::model::system::{Failure, System, Worker};
 use crate::search::breadth_first::merge_coverage;
@@ -41,7 +41,9 @@ use crate::search::{Details, Error, SearchOptions};
 type WalkSink<'s> = &'s (dyn Fn(usize, &[State]) -> ControlFlow<()> + Sync);
 
 fn unrepeatable(fault: &Fault) -> EvalError {
-    EvalError(format!("internal error: a random walk has found a violation that does not recur in its replay: {fault:?}"))
+    EvalError(format!(
+        "internal error: a random walk has found a violation that does not recur in its replay: {fault:?}"
+    ))
 }
 
 impl Specification {

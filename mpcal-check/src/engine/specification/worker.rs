@@ -1,22 +1,22 @@
 //! The per-thread part of a [`Specification`](super::Specification): successors and fingerprints.
 
 use std::cell::RefCell;
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use mpcal_compiler::eval::State;
 use mpcal_eval::{Error, Evaluator};
 use mpcal_values::EvalError;
 
+use super::SpecificationContext;
 use super::checks::{Admission, TEMPORAL};
 use super::coverage::BatchRecord;
 use super::exclusion::excluded_key;
 use super::fast_path::FastWorker;
 use super::growth::SAMPLING_RATE;
-use super::SpecificationContext;
+use crate::engine::context::ModelContext;
 use crate::engine::context::display::BranchCounts;
 use crate::engine::context::view::ProcessView;
-use crate::engine::context::ModelContext;
 use crate::model::expansion::{Expansion, ExpansionView};
 use crate::model::fingerprint::Fingerprint;
 use crate::model::system::{

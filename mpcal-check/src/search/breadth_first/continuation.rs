@@ -11,7 +11,7 @@ use super::{BreadthFirstSearch, Counterexample};
 use crate::model::report::State;
 use crate::model::system::{Failure, System, Worker};
 use crate::model::violation::{Violation, ViolationQueue};
-use crate::search::{states, Error};
+use crate::search::{Error, states};
 
 /// The source and the receiver of the violations that do not stop a search.
 #[derive(Clone, Copy)]

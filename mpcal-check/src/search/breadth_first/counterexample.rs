@@ -12,8 +12,8 @@ use mpcal_values::EvalError;
 use super::{BreadthFirstSearch, Counterexample, FrontierPair};
 use crate::model::fingerprint::Fingerprint;
 use crate::model::system::{Failure, System, Worker};
-use crate::search::graph::Path;
 use crate::search::Error;
+use crate::search::graph::Path;
 use crate::store::visited::VisitedEntry;
 
 /// A state in which the search has found a violation or an error.

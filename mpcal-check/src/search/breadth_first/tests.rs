@@ -1,14 +1,14 @@
 //! Tests of the order of failures, of streamed initial states and of searches that stop early.
 
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use crate::liveness::{Formula, Property};
-use crate::search::test_system::{trace, TestSystem};
+use crate::search::test_system::{TestSystem, trace};
 use crate::{
-    check, Checkpoint, Limits, Report, SearchOptions, Spill, Strategy, Verdict, ViolationWatch,
-    Walks,
+    Checkpoint, Limits, Report, SearchOptions, Spill, Strategy, Verdict, ViolationWatch, Walks,
+    check,
 };
 
 const STRATEGIES: [Strategy; 3] = [

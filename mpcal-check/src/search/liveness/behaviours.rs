@@ -26,7 +26,7 @@ use foldhash::HashMap;
 use parking_lot::Mutex;
 
 use self::link::Index;
-use self::page::{Page, INITIAL, PAGE};
+use self::page::{INITIAL, PAGE, Page};
 use super::state_set::StateSet;
 use crate::search::Spill;
 use crate::store::blob::BlobStore;

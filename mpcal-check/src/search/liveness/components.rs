@@ -526,7 +526,7 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
                 for part in parts.iter() {
                     match (quantifier, self.test(*part, component)?) {
                         (All, decisive @ Outcome::Impossible) | (Any, decisive @ Outcome::Met) => {
-                            return Ok(decisive)
+                            return Ok(decisive);
                         }
                         // The tour meets this conjunct, but a smaller cycle may not.
                         (All, Outcome::Met) => rest.push(*part),

@@ -8,7 +8,7 @@ use super::components::{CycleFinder, Outcome, Subgraph};
 use super::evaluator::Halt;
 use super::formulas::Quantifier::{All, Any};
 use super::formulas::{FormulaId, Node};
-use super::paths::{shortest_path, Role};
+use super::paths::{Role, shortest_path};
 use crate::model::system::Worker;
 
 impl<W: Worker> CycleFinder<'_, W> {

@@ -202,7 +202,7 @@ impl<'a, W: Worker> Evaluator<'a, W> {
             Atom::Enabled(n) => {
                 return Ok(graph
                     .steps(step.from)?
-                    .any(|step| graph.fair(step).contains(&n)))
+                    .any(|step| graph.fair(step).contains(&n)));
             }
             Atom::Taken(n) => return Ok(graph.fair(step).contains(&n)),
             Atom::State(predicate) => (predicate, false),

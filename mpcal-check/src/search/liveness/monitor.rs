@@ -9,18 +9,18 @@ use std::sync::Arc;
 
 use mpcal_values::EvalError;
 
-use super::behaviours::reader::GraphReader;
 use super::behaviours::BehaviourGraph;
+use super::behaviours::reader::GraphReader;
 use super::components::table_bytes;
 use super::paths::path_to;
 use super::recorder::Recorder;
 use super::{CutOff, Lasso, LivenessChecker, Property};
 use crate::model::system::{Failure, System};
-use crate::search::graph::{too_large, Path};
+use crate::search::Spill;
+use crate::search::graph::{Path, too_large};
 use crate::search::limits::{Deadline, Phase, Progress, ProgressReporter};
 use crate::search::memory::can_allocate;
 use crate::search::pool::WorkerPool;
-use crate::search::Spill;
 
 /// The number of states at which the first periodic check takes place.
 const FIRST_CHECK: u64 = 100_000;

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
+use super::Lasso;
 use super::behaviours::reader::{GraphReader, Step};
 use super::evaluator::{Halt, TruthTable};
 use super::product::Behaviour;
-use super::Lasso;
 use crate::model::system::Worker;
-use crate::search::graph::{find_action, Path};
+use crate::search::graph::{Path, find_action};
 use crate::store::spill_vec::SpillVec;
 
 /// The parent of an entry at which a search starts.
@@ -39,7 +39,7 @@ pub(super) fn shortest_path(
         for step in [Step::stutter(at)].into_iter().chain(graph.steps(at)?) {
             match role(step)? {
                 Role::Goal => {
-                    return Ok([steps_to(graph, &mut queue, parent)?, vec![step]].concat())
+                    return Ok([steps_to(graph, &mut queue, parent)?, vec![step]].concat());
                 }
                 Role::Allowed if visited.get(step.to).is_none() => {
                     visited.set(step.to, true);

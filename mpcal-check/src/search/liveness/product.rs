@@ -10,11 +10,11 @@ use std::sync::Arc;
 
 use foldhash::HashMap;
 
-use super::behaviours::reader::{Step, STUTTER};
+use super::behaviours::reader::{STUTTER, Step};
 use super::components::CycleFinder;
 use super::evaluator::{Halt, TruthTable};
 use super::formulas::FormulaId;
-use super::paths::{steps_to, NO_PARENT};
+use super::paths::{NO_PARENT, steps_to};
 use crate::model::system::Worker;
 use crate::store::spill_vec::SpillVec;
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use foldhash::HashMap;
 
 use super::behaviours::page::{
-    key_of, OpenEdge, OpenPage, Page, EXPANDED, INITIAL, MAY_STUTTER, MUST_MOVE, PAGE,
+    EXPANDED, INITIAL, MAY_STUTTER, MUST_MOVE, OpenEdge, OpenPage, PAGE, Page, key_of,
 };
 use super::behaviours::{BehaviourGraph, Storage};
 use super::formulas::{Atom, FormulaId, Formulas, Node, Quantifier};

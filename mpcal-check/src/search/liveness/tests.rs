@@ -1,14 +1,14 @@
 //! Tests of liveness checking, above all against an oracle that enumerates lassos and evaluates formulas on them.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use fastrand::Rng;
 
 use super::behaviours::reader::GraphReader;
-use super::{behaviours_of, Formula, LivenessChecker, Property};
-use crate::search::test_system::{trace, TestSystem, STEP};
-use crate::{check, Error, Graph, Limits, Report, SearchOptions, Strategy, Verdict};
+use super::{Formula, LivenessChecker, Property, behaviours_of};
+use crate::search::test_system::{STEP, TestSystem, trace};
+use crate::{Error, Graph, Limits, Report, SearchOptions, Strategy, Verdict, check};
 
 /// A behaviour as a list of steps, of which those from index `start` on repeat forever.
 struct Run<'r> {

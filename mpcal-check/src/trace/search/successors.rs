@@ -3,15 +3,15 @@
 
 use std::borrow::Cow;
 
-use mpcal_values::steps::Access;
 use mpcal_values::Value;
+use mpcal_values::steps::Access;
 
 use super::cut::Mark;
 use super::{Candidate, Cut, NodeAction, NodeContents, TraceSearch, Transition};
 use crate::engine::interpreted::trace_state::TraceState;
+use crate::trace::Step;
 use crate::trace::causality::Order;
 use crate::trace::schedule::Event;
-use crate::trace::Step;
 
 /// The results of executing a candidate.
 pub(super) struct Successors {
@@ -46,7 +46,7 @@ impl<'m> TraceSearch<'m> {
             {
                 Some(false) => return vec![Candidate::Restart(n)],
                 Some(true) if !self.crashes.can_restart(n, state, cut[n] as usize) => {
-                    return Vec::new()
+                    return Vec::new();
                 }
                 Some(true) if self.has_crash_step(n, state, cut) => {
                     crashed = Some(Candidate::Restart(n))
@@ -228,11 +228,7 @@ impl<'m> TraceSearch<'m> {
             starts.retain(|state| self.model.is_reset(n, state));
         }
         // If no step reaches the restart label, the process may have crashed before it logged its last step.
-        if starts.is_empty() {
-            others
-        } else {
-            starts
-        }
+        if starts.is_empty() { others } else { starts }
     }
 
     /// Returns the states that the next recorded step of process `n` leads to, with the likeliest last, and `true` if

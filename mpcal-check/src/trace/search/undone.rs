@@ -10,10 +10,10 @@ use mpcal_values::Value;
 
 use super::{Cut, PathSummary, TraceSearch};
 use crate::engine::interpreted::trace_state::TraceState;
+use crate::trace::Step;
 use crate::trace::contradiction::isolated_step;
 use crate::trace::messages::value_in;
 use crate::trace::schedule::Event;
-use crate::trace::Step;
 
 /// The first step of each run of undone steps on a path.
 pub(super) type Rollbacks = imbl::Vector<Event>;
@@ -69,10 +69,11 @@ impl TraceSearch<'_> {
 
         // The steps may have read what other undone steps wrote, which is not in `state`.
         let mut states =
-            vec![self
-                .model
-                .program()
-                .isolate(&state.globals, local, &self.problem.open)];
+            vec![
+                self.model
+                    .program()
+                    .isolate(&state.globals, local, &self.problem.open),
+            ];
         for step in &self.logs.of(process)[first.index()..][..count] {
             match isolated_step(self.model, &states, step) {
                 Some(next) if next.is_empty() => return false,
@@ -99,7 +100,7 @@ impl TraceSearch<'_> {
             match self.model.access_kind(step.lane(), &access) {
                 AccessKind::Plain { is_shared, .. } => is_contended |= is_shared,
                 AccessKind::Standard(_) | AccessKind::Custom if access.value.is_none() => {
-                    return false
+                    return false;
                 }
                 AccessKind::Standard(standard) => has_output |= standard == Standard::Replies,
                 AccessKind::Custom => {

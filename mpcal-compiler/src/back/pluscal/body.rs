@@ -6,12 +6,12 @@
 
 use std::collections::HashMap;
 
+use super::MAX_NESTING;
 use super::layout::{self, PlusCalStatement};
 use super::lower::LoweredAlgorithm;
 use super::section::{
-    assigned_before_call, is_while, pluscal_statements, FallThrough, SectionContext,
+    FallThrough, SectionContext, assigned_before_call, is_while, pluscal_statements,
 };
-use super::MAX_NESTING;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Sources, Span};
 use crate::ir::normal::Section;

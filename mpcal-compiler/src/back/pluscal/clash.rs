@@ -5,7 +5,7 @@
 //! change have already been renamed by [`symbols`](super::symbols) and [`bound_names`](super::bound_names).
 
 use super::scope::{FileScope, NameSource, NameSources};
-use super::symbols::{NameEntry, NameKind, KEYWORDS};
+use super::symbols::{KEYWORDS, NameEntry, NameKind};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::syntax::ast::{Block, Expr, ExprKind, Initial, Process, ProcessKind, Stmt, StmtKind};
 use crate::syntax::label::inner;
@@ -288,17 +288,19 @@ fn plain_body(process: &Process) -> Option<&Vec<Stmt>> {
 
 /// Returns the loop body if the process consists only of `l: while (TRUE) …`.
 fn endless_loop_body(process: &Process) -> Option<&Stmt> {
-    let [Stmt {
-        kind:
-            StmtKind::While(
-                Expr {
-                    kind: ExprKind::Name(name),
-                    ..
-                },
-                body,
-            ),
-        ..
-    }] = &plain_body(process)?[..]
+    let [
+        Stmt {
+            kind:
+                StmtKind::While(
+                    Expr {
+                        kind: ExprKind::Name(name),
+                        ..
+                    },
+                    body,
+                ),
+            ..
+        },
+    ] = &plain_body(process)?[..]
     else {
         return None;
     };

@@ -8,7 +8,7 @@
 use std::collections::HashMap;
 use std::rc::Rc;
 
-use super::pretty::{self, conditional, group, hang, FILL, LINE};
+use super::pretty::{self, FILL, LINE, conditional, group, hang};
 use crate::base::operators::{Fixity, Op};
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{

@@ -27,18 +27,18 @@ mod term;
 use std::collections::HashSet;
 
 use self::operators::Operator;
-use self::sequence::{chain, compose, Item};
+use self::sequence::{Item, chain, compose};
 use self::term::{Names, Term};
 use super::expr::ExprText;
-use super::layout::{has_word, BindingKind, PlusCalStatement, PrintedBinding};
-use super::lookahead::{assigned_variables, SectionRemainder};
+use super::layout::{BindingKind, PlusCalStatement, PrintedBinding, has_word};
+use super::lookahead::{SectionRemainder, assigned_variables};
 use super::marks::Mark;
 use super::merge::FlatItem;
-use super::pretty::{self, group, BREAK};
+use super::pretty::{self, BREAK, group};
 use super::stage::{Stager, StagingEnv};
 use crate::base::fresh_name::fresh_name;
 use crate::base::symbol::Symbol;
-use crate::ir::alpha_rename::free::{free_names, FreeName};
+use crate::ir::alpha_rename::free::{FreeName, free_names};
 use crate::ir::normal::{Block, Step};
 use crate::ir::resolved::{ExprKind, VariableId};
 

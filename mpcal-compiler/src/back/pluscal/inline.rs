@@ -9,7 +9,7 @@
 //! The author's own `with` bindings are never inlined.
 
 use super::expr::ExprText;
-use super::lookahead::{assigns, end_assigns, SectionRemainder};
+use super::lookahead::{SectionRemainder, assigns, end_assigns};
 use super::merge::is_name_or_literal;
 use super::stage::{Stager, StagingEnv};
 use crate::ir::normal::{Block, End};

@@ -10,8 +10,8 @@ use crate::ir::normal::Section;
 use crate::ir::resolved::{Expr, ExprKind, Initial, VariableId};
 use crate::ir::translated::{ItemKind, ItemOwner, TranslatedItem};
 use crate::ir::trees::Trees;
-use crate::syntax::ast::Module;
 use crate::syntax::File;
+use crate::syntax::ast::Module;
 
 /// The number of ids that are listed for a range of processes.
 const MAX_LISTED_IDS: usize = 16;

@@ -12,7 +12,7 @@
 //! is taken.
 
 use super::layout::PlusCalStatement;
-use super::lookahead::{assigned_variables, SectionRemainder};
+use super::lookahead::{SectionRemainder, assigned_variables};
 use super::pretty;
 use super::stage::{Continuation, EmitEnd, Stager, StagingEnv};
 use crate::ir::normal::Step;

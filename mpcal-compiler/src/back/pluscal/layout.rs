@@ -5,7 +5,7 @@
 use std::fmt::Write;
 
 use super::expr::ExprText;
-use super::pretty::{self, group, hang, write_line, FILL, LINE};
+use super::pretty::{self, FILL, LINE, group, hang, write_line};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::VariableId;

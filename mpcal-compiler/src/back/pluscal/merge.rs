@@ -4,9 +4,9 @@
 //! variable that a branch assigns then gets one merged value, like a phi node in SSA form. The rest of the critical
 //! section is thus emitted once, rather than copied into every branch.
 
-use super::expr::{ExprText, ATOM};
-use super::layout::{has_word, with, BindingKind, PlusCalStatement, PrintedBinding};
-use super::lookahead::{assigned_variables, mentions, SectionRemainder};
+use super::expr::{ATOM, ExprText};
+use super::layout::{BindingKind, PlusCalStatement, PrintedBinding, has_word, with};
+use super::lookahead::{SectionRemainder, assigned_variables, mentions};
 use super::lower::TargetLanguage;
 use super::marks::Mark;
 use super::pretty::{conditional, flat};

@@ -13,8 +13,8 @@ use crate::base::symbol::Symbol;
 use crate::ir::normal::{Normal, Section};
 use crate::ir::resolved::{Argument, Model, Observation, ObservedName, VariableId};
 use crate::ir::translated::{Labels, ProcedureCopy, RefArgument, TranslatedNames};
-use crate::syntax::ast::Module;
 use crate::syntax::File;
+use crate::syntax::ast::Module;
 
 /// Computes the names that the translation gives to labels, variables and procedure copies.
 ///

@@ -7,11 +7,11 @@
 
 use std::collections::{HashMap, HashSet};
 
-use crate::base::operators::{extended_by, OPERATORS, STANDARD_MODULES};
+use crate::base::operators::{OPERATORS, STANDARD_MODULES, extended_by};
 use crate::base::source::{Source, Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{Binding, Block, Expr, ExprKind, Module, ModuleInstance, Name, Unit};
-use crate::syntax::lex::{is_marker, markers, BEGIN_TRANSLATION, END_TRANSLATION};
+use crate::syntax::lex::{BEGIN_TRANSLATION, END_TRANSLATION, is_marker, markers};
 
 /// The place where a name that is already in use in the TLA+ module was declared or defined.
 #[derive(Clone, Debug)]

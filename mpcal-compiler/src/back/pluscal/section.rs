@@ -6,13 +6,13 @@
 
 use std::collections::{HashMap, HashSet};
 
+use super::MAX_NESTING;
 use super::expr::{ExprPrinter, Spellings};
 use super::fold::Folding;
-use super::layout::{fall_through, PlusCalStatement, SectionExit};
+use super::layout::{PlusCalStatement, SectionExit, fall_through};
 use super::lower::LoweredAlgorithm;
 use super::stage::{Stager, StagingEnv};
 use super::temporaries::Temporaries;
-use super::MAX_NESTING;
 use crate::base::diagnostic::Diagnostic;
 use crate::base::symbol::Symbol;
 use crate::ir::alpha_rename::free::bound_by;

@@ -129,13 +129,16 @@ fn match_group(steps: &[Step]) -> Option<AssignmentGroup<'_>> {
 /// a step that updates it with `EXCEPT`.
 fn match_assignment(steps: &[Step]) -> Option<(AssignmentPart<'_>, Option<u32>, usize)> {
     match steps {
-        [Step::Assign {
-            variable,
-            path,
-            value,
-            group,
-            span,
-        }, ..] => Some((
+        [
+            Step::Assign {
+                variable,
+                path,
+                value,
+                group,
+                span,
+            },
+            ..,
+        ] => Some((
             AssignmentPart {
                 variable: *variable,
                 path,
@@ -145,17 +148,21 @@ fn match_assignment(steps: &[Step]) -> Option<(AssignmentPart<'_>, Option<u32>, 
             *group,
             1,
         )),
-        [Step::Let {
-            bound,
-            value: whole,
-            author: false,
-        }, Step::Assign {
-            variable,
-            path,
-            value,
-            group,
-            span,
-        }, ..] => {
+        [
+            Step::Let {
+                bound,
+                value: whole,
+                author: false,
+            },
+            Step::Assign {
+                variable,
+                path,
+                value,
+                group,
+                span,
+            },
+            ..,
+        ] => {
             let is_whole =
                 matches!(whole.kind, ExprKind::Variable(v) if v == *variable) && path.is_empty();
             let ExprKind::Except(base, updates) = &value.kind else {

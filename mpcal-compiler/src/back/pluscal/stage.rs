@@ -17,12 +17,12 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use super::expr::{except, update, ExprPrinter, ExprText, Spellings};
+use super::expr::{ExprPrinter, ExprText, Spellings, except, update};
 use super::fold::Folding;
 use super::layout::{
-    with, Assignment, BindingKind, Call, PlusCalStatement, PrintedBinding, SectionExit,
+    Assignment, BindingKind, Call, PlusCalStatement, PrintedBinding, SectionExit, with,
 };
-use super::lookahead::{assigned_variables, next_step_overwrites, SectionRemainder};
+use super::lookahead::{SectionRemainder, assigned_variables, next_step_overwrites};
 use super::lower::{LoweredAlgorithm, LoweredProcedure, TargetLanguage};
 use super::marks::Mark;
 use super::merge::{is_name_or_literal, nest};

@@ -8,7 +8,7 @@
 //! [Strict TLA+](TargetLanguage::StrictTla) also uses such bindings for their errors, where a node computes a value that
 //! the step may ignore.
 
-use super::lookahead::{assigned_variables, SectionRemainder};
+use super::lookahead::{SectionRemainder, assigned_variables};
 use super::lower::TargetLanguage;
 use super::merge::is_name_or_literal;
 use super::stage::{Stager, StagingEnv};
@@ -104,17 +104,17 @@ impl Stager<'_> {
                 } if !self.lowered.read_temporaries.contains(variable)
                     && evaluates(value, &names) =>
                 {
-                    return true
+                    return true;
                 }
                 Step::Let { .. } | Step::Assign { .. } => {}
                 Step::Await(e) | Step::Assert(e) | Step::Print(e) | Step::Pick { set: e, .. } => {
-                    return evaluates(e, &names)
+                    return evaluates(e, &names);
                 }
                 Step::If(c, a, b) => {
                     return evaluates(c, &names)
                         || [a, b]
                             .iter()
-                            .all(|arm| self.is_evaluated(names.clone(), arm, None))
+                            .all(|arm| self.is_evaluated(names.clone(), arm, None));
                 }
                 Step::Either(_)
                 | Step::Read { .. }

@@ -6,7 +6,7 @@
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Source, Sources, Span};
-use crate::front::check::{check, Rules};
+use crate::front::check::{Rules, check};
 use crate::front::configuration::Configuration;
 use crate::ir::overrides::Reach;
 use crate::syntax::ast::{Block, Module, Name};
@@ -113,7 +113,9 @@ mod tests {
     use super::*;
 
     fn errors_in_process(body: &str) -> Vec<String> {
-        let text = format!("--algorithm m {{\n  variables x = 0;\n  process (p \\in 1..2)\n  {{\n{body}\n  }}\n}}\n");
+        let text = format!(
+            "--algorithm m {{\n  variables x = 0;\n  process (p \\in 1..2)\n  {{\n{body}\n  }}\n}}\n"
+        );
         let mut out = Diagnostics::default();
         verify(&text, &Module::default(), &[], Span::default(), &mut out);
         out.sorted().into_iter().map(|d| d.primary.text).collect()

@@ -1,7 +1,7 @@
 //! A shortcut for mapped reads that only branch and yield. Such a read becomes one expression, or one choice from a
 //! set.
 
-use super::layout::{with, BindingKind, PlusCalStatement, PrintedBinding};
+use super::layout::{BindingKind, PlusCalStatement, PrintedBinding, with};
 use super::lower::TargetLanguage;
 use super::pretty::{self, conditional};
 use super::stage::{Continuation, Stager, StagingEnv};

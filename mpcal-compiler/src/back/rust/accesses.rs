@@ -3,12 +3,12 @@
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
+use super::Emitter;
 use super::analysis::uses::{can_inline_read, is_mentioned};
 use super::code::{Code, Scope, ValueCategory};
-use super::expression::{rust, Rust, TemplatePart};
+use super::expression::{Rust, TemplatePart, rust};
 use super::procedure::RefTarget;
 use super::steps::move_if_used_once;
-use super::Emitter;
 use crate::ir::normal::{End, Step};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, PathStep, VariableId};
 
@@ -78,16 +78,20 @@ impl Emitter<'_> {
         end: Option<&End>,
         scope: &mut Scope,
     ) -> Option<TokenStream> {
-        let [Step::Read {
-            bound: read,
-            parameter,
-            indices,
-            ..
-        }, Step::Let {
-            bound,
-            value,
-            author: true,
-        }, rest @ ..] = steps
+        let [
+            Step::Read {
+                bound: read,
+                parameter,
+                indices,
+                ..
+            },
+            Step::Let {
+                bound,
+                value,
+                author: true,
+            },
+            rest @ ..,
+        ] = steps
         else {
             return None;
         };

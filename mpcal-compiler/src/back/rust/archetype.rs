@@ -7,6 +7,7 @@ use std::rc::Rc;
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
+use super::Emitter;
 use super::analysis::definite_assignment::assigned_at_entry;
 use super::code::Scope;
 use super::docs::QUOTED;
@@ -18,7 +19,6 @@ use super::outline::Function;
 use super::parameters::Parameters;
 use super::procedure::ProcedureInstance;
 use super::quotation::quotations;
-use super::Emitter;
 use crate::ir::normal::{Block, End, Section, Step};
 use crate::ir::production;
 use crate::ir::resolved::{ArchetypeId, ExprKind, MappingMacro, MappingMacroId, VariableId};
@@ -79,8 +79,7 @@ impl<'m> Emitter<'m> {
             seam.name
         );
         let label = format!("the parameter is mapped via `{}` of the seam", m.name);
-        let note =
-            "`mpcal_runtime::resource::seam` links two models only if both were compiled with the same seam module";
+        let note = "`mpcal_runtime::resource::seam` links two models only if both were compiled with the same seam module";
         let end = match seam.speaks {
             true => quote!(impl<S: rt::Data> #name for rt::Says<#id, S> {}),
             false => quote!(impl<S: rt::Data, H: rt::Data> #name for rt::Hears<#id, S, H> {}),

@@ -6,11 +6,11 @@
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 
+use super::Emitter;
 use super::code::{Code, Scope, ValueCategory};
-use super::expression::{rust, Precedence, Rust};
+use super::expression::{Precedence, Rust, rust};
 use super::names::ident;
 use super::procedure::RefTarget;
-use super::Emitter;
 use crate::base::operators::Op;
 use crate::ir::normal::{End, Step};
 use crate::ir::resolved::{BoundId, Expr, ExprKind};

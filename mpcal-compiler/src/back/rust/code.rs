@@ -12,7 +12,7 @@ use quote::quote;
 
 use super::analysis::definite_assignment::AssignedAtEntry;
 use super::analysis::last_use::LastUses;
-use super::expression::{rust, Rust};
+use super::expression::{Rust, rust};
 use super::methods::Members;
 use super::operator::LetOperator;
 use super::outline::Function;

@@ -7,13 +7,13 @@ use std::collections::HashSet;
 
 use quote::ToTokens;
 
+use super::Emitter;
 use super::analysis::opaque_sets::testable;
 use super::analysis::uses::is_pure;
 use super::code::{Code, Scope, ValueCategory};
-use super::expression::{mentions_local, rust, Precedence, Rust, TemplatePart};
+use super::expression::{Precedence, Rust, TemplatePart, mentions_local, rust};
 use super::loops::Keyed;
 use super::names::ident;
-use super::Emitter;
 use crate::base::operators::Op;
 use crate::base::symbol::Symbol;
 use crate::ir::alpha_rename::free::FreeName;
@@ -255,7 +255,7 @@ impl Emitter<'_> {
                     return x.compared(">=", rust!(0));
                 }
                 (Op::Int, Type::Int) | (Op::Boolean, Type::Bool) | (Op::String, Type::Str) => {
-                    return rust!(true)
+                    return rust!(true);
                 }
                 (Op::Domain, _) => {
                     let f = self.code(&args[0], None, s);

@@ -3,8 +3,8 @@
 use proc_macro2::TokenStream;
 use quote::quote;
 
-use super::names::ident;
 use super::Emitter;
+use super::names::ident;
 use crate::ir::resolved::ArchetypeId;
 
 impl Emitter<'_> {

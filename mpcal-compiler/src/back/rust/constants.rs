@@ -9,7 +9,7 @@ use super::code::{Code, Scope};
 use super::expression::rust;
 use super::names::ident;
 use super::output::EmittedOperator;
-use super::{production, Emitter};
+use super::{Emitter, production};
 use crate::base::fresh_name::fresh_snake_name;
 use crate::ir::normal::Normal;
 use crate::ir::resolved::{Constant, ConstantId, Expr, ExprKind, Literal, Model};

@@ -22,12 +22,12 @@ use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 
 pub(super) use self::initial::domains;
+use super::Emitter;
 use super::code::{Code, GlobalAccess, Scope, ValueCategory};
 use super::constants::ProductionMethods;
-use super::expression::{rust, Rust, TemplatePart};
+use super::expression::{Rust, TemplatePart, rust};
 use super::name_allocator::NameSet;
 use super::names::{ident, pascal, snake};
-use super::Emitter;
 use crate::base::edition::Edition;
 use crate::base::source::Sources;
 use crate::ir::normal::Step;

@@ -4,7 +4,7 @@ use proc_macro2::TokenStream;
 use quote::quote;
 
 use super::code::Scope;
-use super::{text, Emitter};
+use super::{Emitter, text};
 use crate::base::source::{Source, Span};
 use crate::ir::regions::{RegionId, RegionKind};
 use crate::ir::resolved::{Definition, Initial, Process, VariableId};

@@ -182,9 +182,12 @@ fn uses_value(tokens: TokenStream) -> bool {
     }
 
     let is_path = |window: &[TokenTree]| match window {
-        [TokenTree::Ident(module), TokenTree::Punct(_), TokenTree::Punct(_), TokenTree::Ident(item)] => {
-            module == "rt" && item == "Value" || module == "Data" && item == "to_value"
-        }
+        [
+            TokenTree::Ident(module),
+            TokenTree::Punct(_),
+            TokenTree::Punct(_),
+            TokenTree::Ident(item),
+        ] => module == "rt" && item == "Value" || module == "Data" && item == "to_value",
         _ => false,
     };
     tokens.windows(4).any(is_path)

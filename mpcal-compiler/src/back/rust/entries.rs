@@ -3,10 +3,10 @@
 //! Translated literally, these idioms would build an intermediate function or set, or look up the same key twice. The
 //! generating methods return `None` if an expression does not match their idiom.
 
+use super::Emitter;
 use super::analysis::uses::{is_same_place, match_key_removal};
 use super::code::{Code, Scope, ValueCategory};
-use super::expression::{rust, Precedence, Rust};
-use super::Emitter;
+use super::expression::{Precedence, Rust, rust};
 use crate::base::operators::Op;
 use crate::ir::resolved::{Binding, Expr, ExprKind};
 use crate::ir::types::Type;

@@ -6,13 +6,13 @@
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 
+use super::Emitter;
 use super::analysis::options::holds_model_values;
 use super::code::{Code, Scope};
 use super::docs::code_span;
-use super::expression::{rust, Precedence, Rust};
+use super::expression::{Precedence, Rust, rust};
 use super::names::ident;
 use super::records::probe_attribute;
-use super::Emitter;
 use crate::base::edition::Edition;
 use crate::ir::resolved::{Expr, ExprKind, OperatorId};
 use crate::ir::types::{Tag, Type};

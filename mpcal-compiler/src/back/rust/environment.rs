@@ -7,11 +7,11 @@
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
+use super::Emitter;
 use super::code::{GlobalAccess, Scope};
-use super::expression::{rust, Rust, TemplatePart};
+use super::expression::{Rust, TemplatePart, rust};
 use super::name_allocator::NameSet;
 use super::names::{ident, snake};
-use super::Emitter;
 use crate::ir::resolved::{Argument, Expr, Initial, MappingMacroId, Process, VariableId};
 use crate::ir::types::Type;
 use crate::middle::infer::MappingUse;

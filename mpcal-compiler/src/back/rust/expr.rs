@@ -5,11 +5,11 @@
 
 use proc_macro2::Literal;
 
+use super::Emitter;
 use super::code::{Code, GlobalAccess, Scope, ValueCategory};
 use super::dynamic_values::dynamic_expr;
-use super::expression::{rust, Precedence, Rust};
+use super::expression::{Precedence, Rust, rust};
 use super::place::Lvalue;
-use super::Emitter;
 use crate::base::diagnostic::Diagnostic;
 use crate::base::edition::Edition;
 use crate::base::symbol::Symbol;
@@ -156,11 +156,7 @@ impl Emitter<'_> {
             (ExprKind::Function(..), Type::Seq(_), Type::Seq(_)) => true,
             _ => false,
         };
-        if can_build {
-            want.clone()
-        } else {
-            inferred
-        }
+        if can_build { want.clone() } else { inferred }
     }
 
     /// Generates a use of the bound name `id`, such as a quantified variable or an operator's parameter. The code comes
@@ -189,7 +185,7 @@ impl Emitter<'_> {
                 GlobalAccess::Names if self.is_slot(id) => return Code::in_slot(rust!(#name), ty),
                 GlobalAccess::Names => return Code::new(rust!(#name), ValueCategory::Place, ty),
                 GlobalAccess::Fields if self.is_slot(id) => {
-                    return Code::in_slot(rust!(self.#name.load()), ty).detach()
+                    return Code::in_slot(rust!(self.#name.load()), ty).detach();
                 }
                 GlobalAccess::Fields => return Code::owned(rust!(self.#name.load()), ty),
                 GlobalAccess::Hidden => {}

@@ -270,11 +270,7 @@ impl Rust {
 
     /// Returns `!self` if `negated` is `true`, and otherwise `self`.
     pub(super) fn negated_if(self, negated: bool) -> Self {
-        if negated {
-            self.negated()
-        } else {
-            self
-        }
+        if negated { self.negated() } else { self }
     }
 
     /// Returns the comparison of `self` with `other`. `operator` is one of `==`, `!=`, `<`, `<=`, `>` and `>=`.

@@ -5,13 +5,13 @@ use std::collections::HashSet;
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
+use super::Emitter;
 use super::analysis::uses::is_pure;
 use super::code::{Code, Scope, ValueCategory};
-use super::expression::{rust, Rust};
+use super::expression::{Rust, rust};
 use super::methods::Members;
 use super::names::ident;
 use super::output::EmittedOperator;
-use super::Emitter;
 use crate::base::fresh_name::fresh_snake_name;
 use crate::base::operators::Op;
 use crate::ir::resolved::{Binding, Expr, ExprKind, OperatorId};

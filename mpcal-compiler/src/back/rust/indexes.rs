@@ -1,13 +1,13 @@
 //! Code generation for the search of an index, [`Intrinsic::Indexed`].
 
 use super::code::{Code, Scope, ValueCategory};
-use super::expression::{rust, Rust};
+use super::expression::{Rust, rust};
 use super::names::ident;
-use super::{hex_literal, Emitter};
+use super::{Emitter, hex_literal};
 use crate::base::stable_hash::{HashEncoder, Hasher};
 use crate::ir::resolved::{BoundId, Expr, ExprKind};
-use crate::middle::plan::terms::{children, conjuncts, mentions, IndexSearch};
 use crate::middle::plan::Intrinsic;
+use crate::middle::plan::terms::{IndexSearch, children, conjuncts, mentions};
 
 impl Emitter<'_> {
     /// Generates the scan of an index.

@@ -5,9 +5,9 @@
 use proc_macro2::TokenStream;
 use quote::quote;
 
-use super::code::Scope;
-use super::expression::{rust, Rust};
 use super::Emitter;
+use super::code::Scope;
+use super::expression::{Rust, rust};
 use crate::ir::resolved::{Initial, VariableId};
 use crate::ir::types::Type;
 

@@ -1,15 +1,15 @@
 //! Code generation for the planner's [intrinsics](Intrinsic).
 
+use super::Emitter;
 use super::code::{Code, Scope};
 use super::comparison::membership_in_either;
 use super::expr::element_of;
-use super::expression::{rust, Precedence, Rust, TemplatePart};
+use super::expression::{Precedence, Rust, TemplatePart, rust};
 use super::names::ident;
-use super::Emitter;
 use crate::ir::resolved::{Expr, ExprKind};
 use crate::ir::types::Type;
-use crate::middle::plan::terms::children;
 use crate::middle::plan::Intrinsic;
+use crate::middle::plan::terms::children;
 
 impl Emitter<'_> {
     /// Generates `e`, which applies `intrinsic` to `operands`.

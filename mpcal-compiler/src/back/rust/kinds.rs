@@ -5,11 +5,11 @@
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
+use super::Emitter;
 use super::code::{Code, Scope, ValueCategory};
 use super::expression::rust;
 use super::names::{ident, snake};
 use super::records::probe_attribute;
-use super::Emitter;
 use crate::ir::resolved::Expr;
 use crate::ir::types::Type;
 

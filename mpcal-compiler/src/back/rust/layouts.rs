@@ -7,9 +7,9 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 
 use mpcal_schema::Type as _;
 
+use super::Emitter;
 use super::defaults::Defaults;
 use super::name_allocator::LabelNames;
-use super::Emitter;
 use crate::base::diagnostic::Diagnostics;
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
@@ -145,7 +145,7 @@ impl<'m> Layouts<'m> {
             Type::Function(key, value) => LayoutKind::Function(self.of(key), self.of(value)),
             Type::Enum(id) => return Layout::one_of(tags(id)),
             Type::Optional(id, payload) => {
-                return Layout::one_of(tags(id).chain([self.of(payload)]))
+                return Layout::one_of(tags(id).chain([self.of(payload)]));
             }
             Type::Kinds(_, kinds) => return Layout::one_of(kinds.iter().map(|kind| self.of(kind))),
             Type::Record(id) => return self.record(*id),

@@ -43,8 +43,11 @@ const GROUPS: [(&str, &str); 3] = [
 ];
 
 /// The group that edition 2 adds.
-const MATCH_GROUP: (&str, &str) = ("options, structs and enums are matched alike", "manual_unwrap_or manual_unwrap_or_default match_single_binding needless_match partialeq_to_none \
-     unneeded_struct_pattern",);
+const MATCH_GROUP: (&str, &str) = (
+    "options, structs and enums are matched alike",
+    "manual_unwrap_or manual_unwrap_or_default match_single_binding needless_match partialeq_to_none \
+     unneeded_struct_pattern",
+);
 
 /// Returns the `allow` attributes of the module. They are text, because the pretty-printer gives each lint a line.
 pub(super) fn allowed(edition: Edition, has_deprecated_items: bool) -> String {

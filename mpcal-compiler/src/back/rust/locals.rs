@@ -3,12 +3,12 @@
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
+use super::Emitter;
 use super::analysis::uses::{is_mentioned, variables};
 use super::code::{Code, Scope, ValueCategory};
-use super::expression::{rust, Rust};
+use super::expression::{Rust, rust};
 use super::names::ident;
 use super::variants::Scrutinee;
-use super::Emitter;
 use crate::base::fresh_name::fresh_snake_name;
 use crate::ir::normal::{End, Section, Step};
 use crate::ir::resolved::{Argument, BoundId, Expr, VariableId};

@@ -3,19 +3,19 @@
 //! A loop over a stored set calls the runtime's function for that loop. A loop over a domain, a range or a part of a
 //! collection calls the method of the same name on a *scan*, and builds no set.
 
+use super::Emitter;
 use super::code::{Code, Scope, ValueCategory};
 use super::expr::element_of;
-use super::expression::{rust, Precedence, Rust, TemplatePart};
+use super::expression::{Precedence, Rust, TemplatePart, rust};
 use super::macro_arguments::replace;
 use super::names::ident;
-use super::Emitter;
 use crate::base::operators::Op;
 use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind};
-use crate::ir::types::{Type, MAX_TUPLE};
-use crate::middle::plan::terms::{
-    builtin, conjuncts, is_name, is_path, is_same, IndexSearch, Ranking,
-};
+use crate::ir::types::{MAX_TUPLE, Type};
 use crate::middle::plan::Intrinsic;
+use crate::middle::plan::terms::{
+    IndexSearch, Ranking, builtin, conjuncts, is_name, is_path, is_same,
+};
 use crate::syntax::ast::Quantifier;
 
 /// The loops that can stop before the end of their set.

@@ -8,24 +8,24 @@
 use std::collections::HashSet;
 
 use proc_macro2::TokenStream;
-use quote::{quote, ToTokens};
+use quote::{ToTokens, quote};
 
+use super::Emitter;
 use super::analysis::uses::{any_expr, bound_of, is_pure};
 use super::code::{Code, Scope, ValueCategory};
 use super::expression::TemplatePart as _;
 use super::locals::is_changed;
 use super::outline::Fragment;
 use super::variants::Scrutinee;
-use super::Emitter;
 use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::ir::alpha_rename::free::{free_names, FreeName};
+use crate::ir::alpha_rename::free::{FreeName, free_names};
 use crate::ir::normal::{End, Step};
 use crate::ir::resolved::{BoundId, Expr, ExprId, ExprKind};
 use crate::ir::types::Type;
-use crate::middle::plan::terms::{builtin, Ranking};
 use crate::middle::plan::Intrinsic;
+use crate::middle::plan::terms::{Ranking, builtin};
 use crate::syntax::expand::MacroUse;
 
 /// An argument that the caller evaluates.
@@ -157,7 +157,7 @@ impl Emitter<'_> {
                 FreeName::Variable(v) if !is_changed(v, before_last_use, end_if_used, scope) => {}
                 FreeName::SelfId => {}
                 FreeName::Variable(_) | FreeName::MappedVariable | FreeName::MappedValue => {
-                    return None
+                    return None;
                 }
             }
         }

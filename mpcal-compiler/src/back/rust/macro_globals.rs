@@ -7,11 +7,11 @@ use std::collections::BTreeSet;
 use proc_macro2::{Ident, TokenStream};
 use quote::{format_ident, quote};
 
+use super::Emitter;
 use super::analysis::uses::variables;
 use super::code::Scope;
-use super::expression::{rust, Rust};
+use super::expression::{Rust, rust};
 use super::place::Lvalue;
-use super::Emitter;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{BoundId, Expr, PathStep, VariableId};
 use crate::middle::infer::MappingUse;

@@ -4,14 +4,14 @@
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
+use super::Emitter;
 use super::analysis::uses::{any_expr, any_step};
 use super::code::{Code, MappingScope, Scope, ValueCategory};
-use super::expression::{rust, Rust};
+use super::expression::{Rust, rust};
 use super::macro_globals::globals_of;
 use super::names::ident;
-use super::steps::{yielded_name, StepContext, YieldMode};
+use super::steps::{StepContext, YieldMode, yielded_name};
 use super::temporaries::TemporaryNames;
-use super::Emitter;
 use crate::ir::normal::Step;
 use crate::ir::resolved::ExprKind;
 use crate::ir::types::Type;

@@ -11,17 +11,17 @@ use std::collections::HashSet;
 use std::rc::Rc;
 
 use proc_macro2::{Ident, TokenStream};
-use quote::{quote, ToTokens};
+use quote::{ToTokens, quote};
 
+use super::Emitter;
 use super::analysis::uses::is_used_once;
 use super::code::{Code, Scope, ValueCategory};
-use super::expression::{mentions, mentions_local, rust, Rust};
+use super::expression::{Rust, mentions, mentions_local, rust};
 use super::macro_arguments::MacroArgument;
 use super::name_allocator::NameSet;
 use super::names::{ident, snake};
 use super::outline::{Fragment, Function};
 use super::variants::{Scrutinee, VariantBindings};
-use super::Emitter;
 use crate::base::fresh_name::fresh_snake_name;
 use crate::base::source::Span;
 use crate::ir::alpha_rename::free::FreeName;
@@ -199,11 +199,7 @@ impl Emitter<'_> {
                 lets.extend(quote!(let #name = #value;));
                 value = rust!(#name);
             }
-            if is_borrowed {
-                value.borrowed()
-            } else {
-                value
-            }
+            if is_borrowed { value.borrowed() } else { value }
         };
         let values = parameters.into_iter().map(argument).collect();
         (lets, values)

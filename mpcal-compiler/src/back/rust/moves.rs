@@ -2,10 +2,10 @@
 
 use std::rc::Rc;
 
-use super::analysis::last_use::{field_in_struct, updated_fields, LastUseAnalysis, LastUses};
-use super::code::{Code, Scope, ValueCategory};
-use super::expression::{rust, Rust, TemplatePart as _};
 use super::Emitter;
+use super::analysis::last_use::{LastUseAnalysis, LastUses, field_in_struct, updated_fields};
+use super::code::{Code, Scope, ValueCategory};
+use super::expression::{Rust, TemplatePart as _, rust};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition, Update};
 use crate::ir::types::Type;
 

@@ -7,11 +7,11 @@
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
-use super::analysis::opaque_sets::{testable, TestableSet};
+use super::analysis::opaque_sets::{TestableSet, testable};
 use super::code::{Code, Scope};
-use super::expression::{rust, Precedence, Rust};
+use super::expression::{Precedence, Rust, rust};
 use super::names::ident;
-use super::{docs, Emitter};
+use super::{Emitter, docs};
 use crate::base::operators::{Op, Operator};
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::Expr;

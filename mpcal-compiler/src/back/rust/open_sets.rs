@@ -1,8 +1,8 @@
 //! Code generation for the assumptions about an open set, by which a joining node validates its id.
 
-use super::code::{Code, Scope};
-use super::expression::{rust, Precedence, Rust};
 use super::Emitter;
+use super::code::{Code, Scope};
+use super::expression::{Precedence, Rust, rust};
 use crate::base::diagnostic::Diagnostic;
 use crate::base::operators::{Op, Operator};
 use crate::ir::production::constants_of;

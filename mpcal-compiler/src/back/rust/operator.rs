@@ -10,17 +10,17 @@ use std::rc::Rc;
 use proc_macro2::Ident;
 use quote::quote;
 
+use super::Emitter;
 use super::analysis::last_use::mutates_argument;
 use super::code::{Code, Scope, ValueCategory};
-use super::expression::{rust, Precedence, Rust, TemplatePart};
+use super::expression::{Precedence, Rust, TemplatePart, rust};
 use super::names::ident;
 use super::output::{EmittedOperator, Report};
 use super::signature::instantiate;
-use super::Emitter;
 use crate::base::operators::{Op, Operator, Runtime};
 use crate::ir::patterns::mentions;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition, Literal, OperatorId};
-use crate::ir::types::{Type, MAX_TUPLE};
+use crate::ir::types::{MAX_TUPLE, Type};
 
 /// An operator with parameters that a `LET` defines.
 pub(super) struct LetOperator {

@@ -9,11 +9,11 @@ use std::collections::HashSet;
 use proc_macro2::TokenStream;
 use quote::quote;
 
+use super::Emitter;
 use super::analysis::uses::{bound_of, is_mentioned};
 use super::code::Scope;
 use super::methods::Heading;
 use super::names::snake;
-use super::Emitter;
 use crate::ir::alpha_rename::free::bound_by;
 use crate::ir::normal::{Block, End, Jump, Section, Step};
 use crate::ir::regions::RegionId;

@@ -10,8 +10,8 @@
 use proc_macro2::TokenStream;
 use quote::quote;
 
-use super::names::ident;
 use super::Emitter;
+use super::names::ident;
 use crate::ir::resolved::{ArchetypeId, VariableId, VariableKind};
 use crate::ir::types::Type;
 

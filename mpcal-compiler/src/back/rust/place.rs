@@ -2,10 +2,10 @@
 
 use proc_macro2::Literal;
 
-use super::code::{Code, Scope, ValueCategory};
-use super::expression::{rust, Rust, TemplatePart};
-use super::names::ident;
 use super::Emitter;
+use super::code::{Code, Scope, ValueCategory};
+use super::expression::{Rust, TemplatePart, rust};
+use super::names::ident;
 use crate::ir::resolved::{Expr, ExprKind, PathStep, Update, VariableId};
 use crate::ir::types::{Tag, Type};
 

@@ -10,13 +10,13 @@ use std::rc::Rc;
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
+use super::Emitter;
 use super::analysis::definite_assignment::assigned_at_entry;
 use super::code::{Code, Scope, ValueCategory};
 use super::expression::rust;
 use super::name_allocator::{LabelNames, NameSet};
 use super::names::{ident, pascal};
 use super::steps::jump_label;
-use super::Emitter;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, End, Jump};
 use crate::ir::resolved::{Argument, ProcedureId, VariableId, VariableKind};

@@ -5,12 +5,12 @@
 
 use proc_macro2::Literal;
 
+use super::Emitter;
 use super::code::{Code, Scope, ValueCategory};
 use super::expr::element_of;
-use super::expression::{rust, Precedence, Rust};
+use super::expression::{Precedence, Rust, rust};
 use super::names::ident;
 use super::unions::{match_on, members};
-use super::Emitter;
 use crate::base::operators::Op;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{Binding, Expr, ExprKind};

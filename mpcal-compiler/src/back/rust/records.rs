@@ -6,13 +6,13 @@
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
+use super::Emitter;
 use super::code::{Code, Scope, ValueCategory};
 use super::docs::code_span;
 use super::expr::element_of;
-use super::expression::{rust, Precedence, Rust};
+use super::expression::{Precedence, Rust, rust};
 use super::names::ident;
 use super::unions::members;
-use super::Emitter;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{Expr, ExprKind};
 use crate::ir::types::{Record, Shape, Tag, Type};

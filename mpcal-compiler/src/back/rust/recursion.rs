@@ -8,9 +8,9 @@ use std::rc::Rc;
 
 use proc_macro2::Ident;
 
-use super::code::{Code, Scope, ValueCategory};
-use super::expression::{rust, Rust};
 use super::Emitter;
+use super::code::{Code, Scope, ValueCategory};
+use super::expression::{Rust, rust};
 use crate::ir::production;
 use crate::ir::resolved::{BoundId, Expr, ExprId, ExprKind, OperatorId};
 use crate::ir::types::Type;

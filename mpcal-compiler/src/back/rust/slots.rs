@@ -11,9 +11,9 @@ use std::collections::{HashMap, HashSet};
 use proc_macro2::TokenStream;
 use quote::quote;
 
-use super::code::Scope;
-use super::expression::{rust, Rust};
 use super::Emitter;
+use super::code::Scope;
+use super::expression::{Rust, rust};
 use crate::ir::evaluation::tolerates_unassigned;
 use crate::ir::normal::{End, Normal, Step};
 use crate::ir::patterns::{children, is_name, mentions};

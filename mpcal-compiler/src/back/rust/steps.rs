@@ -1,15 +1,15 @@
 //! Translation of the steps of critical sections and mapping macros to Rust statements.
 
 use proc_macro2::{Literal, TokenStream};
-use quote::{quote, ToTokens};
+use quote::{ToTokens, quote};
 
 use super::analysis::uses::is_used_once;
 use super::code::{Scope, ValueCategory};
-use super::expression::{mentions, rust, Rust, TemplatePart};
+use super::expression::{Rust, TemplatePart, mentions, rust};
 use super::names::ident;
 use super::outline::Branch;
 use super::place::Lvalue;
-use super::{names, Emitter};
+use super::{Emitter, names};
 use crate::base::operators::Op;
 use crate::ir::normal::{Block, End, Jump, Step};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, PathStep, VariableId};

@@ -3,14 +3,14 @@
 //! The search builds one element at a time. The checker accepts a huge set wherever [`is_streamed`] holds, so each further
 //! condition for a stream is a difference between the checker and a node.
 
+use super::Emitter;
 use super::code::{Code, Scope};
 use super::expr::element_of;
-use super::expression::{rust, Rust};
-use super::Emitter;
+use super::expression::{Rust, rust};
 use crate::base::operators::Op;
 use crate::ir::evaluation::is_streamed;
 use crate::ir::resolved::{Binding, Expr, ExprKind};
-use crate::ir::types::{Type, MAX_TUPLE};
+use crate::ir::types::{MAX_TUPLE, Type};
 use crate::middle::plan::terms::{builtin, children};
 
 /// The loops that a stream has.

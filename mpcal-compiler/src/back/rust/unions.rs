@@ -6,10 +6,10 @@
 use proc_macro2::TokenStream;
 use quote::quote;
 
-use super::code::{Code, Scope, ValueCategory};
-use super::expression::{rust, Precedence, Rust};
-use super::names::ident;
 use super::Emitter;
+use super::code::{Code, Scope, ValueCategory};
+use super::expression::{Precedence, Rust, rust};
+use super::names::ident;
 use crate::base::edition::Edition;
 use crate::ir::resolved::{Expr, ExprKind};
 use crate::ir::types::{Tag, Type};

@@ -7,15 +7,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use proc_macro2::{Ident, TokenStream};
-use quote::{quote, ToTokens};
+use quote::{ToTokens, quote};
 
+use super::Emitter;
 use super::code::{Code, Scope, ValueCategory};
-use super::expression::{mentions, mentions_local, rust, Precedence, Rust};
+use super::expression::{Precedence, Rust, mentions, mentions_local, rust};
 use super::locals::is_free;
 use super::names::ident;
 use super::outline::Branch;
 use super::procedure::RefTarget;
-use super::Emitter;
 use crate::base::operators::Op;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, End, Step};
@@ -335,12 +335,14 @@ impl Emitter<'_> {
             scrutinee.into_ref()
         };
         if let (
-            [EmittedArm {
-                pattern,
-                guard: None,
-                body,
-                ..
-            }],
+            [
+                EmittedArm {
+                    pattern,
+                    guard: None,
+                    body,
+                    ..
+                },
+            ],
             Some(EmittedArm {
                 body: other,
                 has_bindings: false,

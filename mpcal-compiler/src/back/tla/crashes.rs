@@ -19,10 +19,10 @@ use std::collections::{HashMap, HashSet};
 
 pub(crate) use self::wrapper::wrapper;
 use super::formula::TlaFormula;
-use super::{definition, tuple, Translator};
-use crate::back::pluscal::expr::{ExprPrinter, ATOM};
+use super::{Translator, definition, tuple};
+use crate::back::pluscal::expr::{ATOM, ExprPrinter};
 use crate::back::pluscal::lower::{LoweredAlgorithm, LoweredProcess};
-use crate::back::pluscal::pretty::{group, hang, FILL};
+use crate::back::pluscal::pretty::{FILL, group, hang};
 use crate::back::pluscal::scope::FileScope;
 use crate::base::diagnostic::Diagnostics;
 use crate::base::fresh_name::fresh_name;

@@ -17,7 +17,7 @@ use super::fairness::reachable_procedures;
 use super::formula::TlaFormula;
 use super::{ActionContext, Translator};
 use crate::back::pluscal::lower::{LoweredAlgorithm, LoweredProcess};
-use crate::back::pluscal::pretty::{group, FILL};
+use crate::back::pluscal::pretty::{FILL, group};
 use crate::back::pluscal::scope::FileScope;
 use crate::base::symbol::Symbol;
 use crate::ir::environment::{FairBranch, Marker};

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::super::pluscal::expr::ExprPrinter;
 use super::super::pluscal::lower::LoweredAlgorithm;
 use super::super::tla::formula::TlaFormula;
-use super::{definition, ActionContext, Translator};
+use super::{ActionContext, Translator, definition};
 use crate::base::source::MappedText;
 use crate::ir::normal::{End, Section};
 use crate::ir::resolved::Initial;

@@ -5,14 +5,14 @@
 
 use std::collections::HashSet;
 
-use super::super::pluscal::expr::{update, ExprText};
+use super::super::pluscal::expr::{ExprText, update};
 use super::super::pluscal::layout::{
     Assignment, BindingKind, Call, PlusCalStatement, PrintedBinding, SectionExit,
 };
 use super::super::pluscal::lower::TargetLanguage;
-use super::super::pluscal::pretty::{group, hang, FILL, HANG, INDENT};
+use super::super::pluscal::pretty::{FILL, HANG, INDENT, group, hang};
 use super::super::tla::formula::{LocalAction, TlaFormula};
-use super::{tuple, ActionContext, Translator};
+use super::{ActionContext, Translator, tuple};
 use crate::base::source::{MappedText, Span};
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::VariableId;
@@ -55,8 +55,13 @@ impl Translator<'_> {
             .iter()
             .rposition(is_guard)
             .map_or(0, |last| last + 1);
-        let (guards, [body @ .., jump @ PlusCalStatement::Exit(SectionExit::Goto(_))]) =
-            list.split_at(guard_count)
+        let (
+            guards,
+            [
+                body @ ..,
+                jump @ PlusCalStatement::Exit(SectionExit::Goto(_)),
+            ],
+        ) = list.split_at(guard_count)
         else {
             return self.conjunction(actor, at, list);
         };

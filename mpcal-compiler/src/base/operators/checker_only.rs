@@ -2,7 +2,7 @@
 //!
 //! They are outside the operator table, because their names are not reserved and need not be unique.
 
-use super::{op, Fixity, Op, Operator, Runtime};
+use super::{Fixity, Op, Operator, Runtime, op};
 
 pub(crate) static CHECKER_ONLY: &[Operator] = &[
     row("BagsExt", "MapThenFoldBag", 5),

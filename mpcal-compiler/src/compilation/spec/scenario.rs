@@ -34,7 +34,9 @@ pub(super) fn expose_crashes(
         };
         if !reaches(&spec.definitions, &steps.term, is_action) {
             let message = format!("the configured behaviour has no {faults}");
-            let help = format!("base it on `Next`, or add `\\E node \\in NodeLayout : {action}(node)` to its steps");
+            let help = format!(
+                "base it on `Next`, or add `\\E node \\in NodeLayout : {action}(node)` to its steps"
+            );
             out.push(Diagnostic::error("configuration", configuration, message).help(help));
         }
     }

@@ -1,6 +1,6 @@
 //! Tests of the front end for plain TLA+: modules and a configuration in, definitions or diagnostics out.
 
-use expect_test::{expect, Expect};
+use expect_test::{Expect, expect};
 use mpcal_eval::spec::{Definition, Dialect, LocalId, Spec, Term, TermKind};
 
 use super::{SpecCompilation, SpecOptions};
@@ -147,8 +147,14 @@ fn a_diamond_shares_its_definitions_and_assumptions() {
 #[test]
 fn instance_parameters_come_first() {
     let modules = [
-        ("M", "EXTENDS Naturals\nI(p) == INSTANCE A WITH N <- p + 1, F <- *\nASSUME I(1)!J(2)!Get(3) = I(4)!Free"),
-        ("A", "CONSTANT N, F(_, _)\nJ(q) == INSTANCE B WITH K <- F(N, q)\nFree == N"),
+        (
+            "M",
+            "EXTENDS Naturals\nI(p) == INSTANCE A WITH N <- p + 1, F <- *\nASSUME I(1)!J(2)!Get(3) = I(4)!Free",
+        ),
+        (
+            "A",
+            "CONSTANT N, F(_, _)\nJ(q) == INSTANCE B WITH K <- F(N, q)\nFree == N",
+        ),
         ("B", "CONSTANT K\nASSUME FALSE\nGet(r) == <<K, r>>"),
     ];
     check(
@@ -322,8 +328,7 @@ fn invalid_names_are_reported() {
 
 #[test]
 fn level_errors_are_reported() {
-    let text =
-        "VARIABLE x\nNew(e) == e'\nA == New(x')\nB == [](x' = x)\nC == [][x' = x]_x /\\ <>ENABLED New(x)\nASSUME x";
+    let text = "VARIABLE x\nNew(e) == e'\nA == New(x')\nB == [](x' = x)\nC == [][x' = x]_x /\\ <>ENABLED New(x)\nASSUME x";
     check(
         &[("M", text)],
         "",
@@ -366,7 +371,10 @@ fn configuration_errors_are_reported() {
 #[test]
 fn identifiers_are_ordered_before_string_literals() {
     let modules = [
-        ("M", "EXTENDS A\nCONSTANT C\nI == INSTANCE B\nX == {\"body\" : y \\in {\"set\", \"inA\", \"field\"}}"),
+        (
+            "M",
+            "EXTENDS A\nCONSTANT C\nI == INSTANCE B\nX == {\"body\" : y \\in {\"set\", \"inA\", \"field\"}}",
+        ),
         ("A", "Y == \"inA\""),
         ("B", "Z == [field |-> \"inB\"]"),
     ];

@@ -8,11 +8,11 @@ use std::cell::{Cell, OnceCell, RefCell, RefMut};
 use mpcal_eval::embedded::{Handle, Session};
 use mpcal_eval::spec::LocalId;
 use mpcal_eval::{Difference, Error};
-use mpcal_values::operators as rt;
 use mpcal_values::Value;
+use mpcal_values::operators as rt;
 
 use super::branches::Branch;
-use super::fault::{location, Eval, Fault};
+use super::fault::{Eval, Fault, location};
 use super::idle::Offer;
 use super::inputs::Input;
 use super::paths::PathLog;

@@ -1,7 +1,7 @@
 //! The explanation of a violated invariant of a model, by the evaluator's [`explain`](mpcal_eval::explain).
 
-use mpcal_eval::spec::{Dialect, LocalId};
 use mpcal_eval::Explanation;
+use mpcal_eval::spec::{Dialect, LocalId};
 
 use super::obligations::lower;
 use super::predicate::StateView;

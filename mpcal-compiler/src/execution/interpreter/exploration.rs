@@ -6,7 +6,7 @@ use mpcal_values::Value;
 
 use super::coverage::{self, Coverage};
 use super::fault::Fault;
-use super::program::{configured_constants, Program, State};
+use super::program::{Program, State, configured_constants};
 use crate::base::stack::with_stack;
 use crate::compilation::Compilation;
 use crate::ir::normal::Normal;

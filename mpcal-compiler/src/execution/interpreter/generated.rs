@@ -4,8 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use mpcal_values::operators::value_index;
 use mpcal_values::Value;
+use mpcal_values::operators::value_index;
 
 use super::predicate::Part;
 use super::program::{CallFrame, Pc, Process, Program, VariableLocation};

@@ -6,7 +6,7 @@ use mpcal_values::Value;
 
 use super::context::EvalContext;
 use super::fault::{Eval, Fault};
-use super::program::{dummy_process, Pc, Process, Program, State};
+use super::program::{Pc, Process, Program, State, dummy_process};
 use crate::ir::resolved::{Argument, Expr, Initial};
 
 /// A builder of initial states, which initializes one variable at a time.

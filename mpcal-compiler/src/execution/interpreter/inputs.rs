@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use crate::ir::alpha_rename::free::{free_names, FreeName};
+use crate::ir::alpha_rename::free::{FreeName, free_names};
 use crate::ir::resolved::{Expr, ExprKind, Initial, Model, OperatorId, VariableId};
 use crate::ir::scenario::ACCESS_KEY;
 

@@ -1,6 +1,6 @@
 //! The features of a valid model that only a check of its TLA+ translation supports.
 
-use super::fault::{span, Fault};
+use super::fault::{Fault, span};
 use super::inputs::Transitive;
 use super::program::{Program, VariableLocation};
 use crate::base::operators::{Op, Runtime};

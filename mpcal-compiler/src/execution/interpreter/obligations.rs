@@ -12,13 +12,13 @@ use mpcal_values::Value;
 use super::fault::{Eval, Fault};
 use super::predicate::Predicate;
 use super::program::{Process, Program};
-use super::property_code::{mentioned_variables, Variables};
+use super::property_code::{Variables, mentioned_variables};
 use crate::base::source::Span;
 use crate::base::stack::with_stack;
 use crate::base::symbol::Symbol;
 use crate::execution::lowering::lower::Lowering;
 use crate::ir::resolved::{Clause, ClauseBinding, Formula, Role};
-use crate::ir::terms::{term, Lower};
+use crate::ir::terms::{Lower, term};
 
 /// One formula that a TLC configuration asks the checker to evaluate. Each operator that the configuration lists, such
 /// as an invariant, temporal property or constraint, is split into one such formula per conjunct.
@@ -276,7 +276,7 @@ impl Temporal {
         for part in parts {
             match part {
                 Self::Not(ref inner) if matches!(&**inner, Self::All(none) if none.is_empty()) => {
-                    return part
+                    return part;
                 }
                 Self::All(more) => all.extend(more),
                 other => all.push(other),

@@ -10,7 +10,7 @@ use super::context::EvalContext;
 use super::fault::Eval;
 use super::inputs::Input;
 use super::predicate::StateView;
-use super::program::{dummy_process, CallFrame, Pc, Process, Program};
+use super::program::{CallFrame, Pc, Process, Program, dummy_process};
 use crate::ir::resolved::{Initial, Observation, ObservedName, VariableId};
 
 impl Observation {

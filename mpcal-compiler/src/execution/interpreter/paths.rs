@@ -210,7 +210,10 @@ impl<'p> PathFinder<'p> {
     }
 
     /// Returns the label and the span of each critical section that `process` can reach.
-    pub fn sections(&self, process: &Process) -> impl Iterator<Item = (&'p str, Span)> + use<'p, '_> {
+    pub fn sections(
+        &self,
+        process: &Process,
+    ) -> impl Iterator<Item = (&'p str, Span)> + use<'p, '_> {
         let all: Vec<_> = self.program.sections(process).collect();
         all.into_iter()
             .map(|section| (&*section.label, self.extent(section)))

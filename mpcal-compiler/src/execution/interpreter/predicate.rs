@@ -4,14 +4,14 @@
 
 use std::sync::Arc;
 
-use mpcal_eval::embedded::Session;
 use mpcal_eval::Probes;
+use mpcal_eval::embedded::Session;
 use mpcal_values::Value;
 
 use super::context::EvalContext;
 use super::fault::{Eval, Fault};
-use super::program::{dummy_process, Process, Program, State};
-use super::property_code::{mentioned_variables, PropertyCode, Variables};
+use super::program::{Process, Program, State, dummy_process};
+use super::property_code::{PropertyCode, Variables, mentioned_variables};
 use crate::base::source::Span;
 use crate::base::stack::with_stack;
 use crate::ir::resolved::{Expr, ExprKind, VariableId};
@@ -125,7 +125,7 @@ impl Program {
                 Err(fault)
                     if is_own && !assume.any(&mut |e| matches!(e.kind, ExprKind::Opaque(..))) =>
                 {
-                    return Err(fault)
+                    return Err(fault);
                 }
                 Err(_) => skipped.push(assume.span),
             }

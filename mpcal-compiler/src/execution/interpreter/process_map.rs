@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-use mpcal_values::operators::value_at;
 use mpcal_values::Value;
+use mpcal_values::operators::value_at;
 
 use super::program::{CallFrame, Pc, Process, Program, Referent, State};
 use crate::base::symbol::Symbol;

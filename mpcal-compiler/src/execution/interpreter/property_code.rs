@@ -278,7 +278,7 @@ impl Source {
             _ if self.is_stale(state) => return None,
             Self::Global(at) => return Some(session.import(state.globals.get(*at)?)),
             Self::OpaqueSet(id) => {
-                return Some(session.import(&program.observed_set(*id, &[Some(state), other])))
+                return Some(session.import(&program.observed_set(*id, &[Some(state), other])));
             }
             Self::Processes {
                 observation: Observation::HasEnded,

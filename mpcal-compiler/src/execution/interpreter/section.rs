@@ -10,7 +10,7 @@ use mpcal_eval::embedded::{Handle, Session};
 use mpcal_values::Value;
 
 use super::branches::Branch;
-use super::context::{part, EvalContext, MappingContext};
+use super::context::{EvalContext, MappingContext, part};
 use super::fault::{Eval, Fault};
 use super::paths::Site;
 use super::program::{CallFrame, Pc, Process, Program, Referent, State, VariableLocation};
@@ -738,7 +738,9 @@ impl<'r> EvalContext<'r> {
         })?;
         match recorded {
             Some(value) if yielded.as_ref() != Ok(&value) => Err(self.reject_path(span, || {
-                format!("a read of {value} was recorded, but the mapping macro yields a different value")
+                format!(
+                    "a read of {value} was recorded, but the mapping macro yields a different value"
+                )
             })),
             _ => Ok(yielded),
         }

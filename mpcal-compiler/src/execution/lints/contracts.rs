@@ -4,17 +4,17 @@
 
 use std::collections::{HashMap, HashSet};
 
-use mpcal_values::operators::value_domain;
 use mpcal_values::Value;
+use mpcal_values::operators::value_domain;
 
 use super::survey::Survey;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Sources, Span};
 use crate::compilation::Compilation;
-use crate::execution::interpreter::context::{part, EvalContext};
+use crate::execution::interpreter::context::{EvalContext, part};
 use crate::execution::interpreter::fault::{Eval, Fault};
-use crate::execution::interpreter::program::{dummy_process, Process, Program, State};
-use crate::ir::contract::{violation, PlacementRule};
+use crate::execution::interpreter::program::{Process, Program, State, dummy_process};
+use crate::ir::contract::{PlacementRule, violation};
 use crate::ir::production;
 use crate::ir::resolved::{Argument, Initial, MappingMacroId, Model, VariableId, VariableKind};
 use crate::ir::scenario::Scenario;

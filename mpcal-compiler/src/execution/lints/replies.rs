@@ -7,8 +7,8 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, HashSet};
 use std::rc::Rc;
 
-use mpcal_values::pairing::{Pairing, Rule, NO_KEY};
 use mpcal_values::Value;
+use mpcal_values::pairing::{NO_KEY, Pairing, Rule};
 
 use crate::base::diagnostic::Diagnostic;
 use crate::base::edition::Edition;

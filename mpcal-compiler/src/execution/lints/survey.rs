@@ -12,8 +12,8 @@ use crate::execution::interpreter::fault::Eval;
 use crate::execution::interpreter::program::Program;
 use crate::ir::production::is_known_at_start;
 use crate::ir::standard::Kind;
-use crate::ir::storage::claims::{Claim, Part};
 use crate::ir::storage::ProcessStorage;
+use crate::ir::storage::claims::{Claim, Part};
 use crate::ir::trees::Trees;
 use crate::middle::infer::TypedModel;
 

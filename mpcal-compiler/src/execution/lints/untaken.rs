@@ -4,8 +4,8 @@
 //! reaches the end of its critical section. A memoized step was first computed by such a run, so caches hide nothing.
 
 use std::ops::Range;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use foldhash::{HashMap, HashSet};
 

@@ -6,8 +6,8 @@
 use std::collections::{BTreeSet, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use mpcal_eval::spec::{Builtin, ChoiceOrder, Location};
 use mpcal_eval::Difference;
+use mpcal_eval::spec::{Builtin, ChoiceOrder, Location};
 use mpcal_values::Value;
 
 use crate::base::diagnostic::Diagnostic;

@@ -21,10 +21,10 @@ use crate::execution::interpreter::inputs::{Input, Inputs};
 use crate::execution::interpreter::program::{Program, VariableLocation};
 use crate::execution::lints::warnings::OperatorOrigin;
 use crate::front::community;
-use crate::ir::evaluation::{is_streamed, SetLoop};
+use crate::ir::evaluation::{SetLoop, is_streamed};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, OperatorId, VariableId};
 use crate::ir::scenario::ACCESS_KEY;
-use crate::ir::terms::{builtin_of, loop_operands, term, Lower};
+use crate::ir::terms::{Lower, builtin_of, loop_operands, term};
 
 /// The place where the translated expressions are evaluated.
 pub(crate) enum Target<'p> {
@@ -395,7 +395,7 @@ impl<'p> Lowering<'p> {
         match origin {
             OperatorOrigin::User | OperatorOrigin::Compared(..) => return call(arguments).kind,
             OperatorOrigin::Overridden => {
-                return differing(Difference::JavaOverride, call(arguments))
+                return differing(Difference::JavaOverride, call(arguments));
             }
             OperatorOrigin::BuiltIn | OperatorOrigin::Shift => {}
         }

@@ -16,7 +16,7 @@ use mpcal_eval::spec::{Builtin, NamedTerm, Spec, Term, TermKind};
 pub use self::layout::StateLayout;
 use self::statements::SectionLowering;
 use self::terms::{builtin, synthetic};
-use super::lower::{parameter, Lowering, Target};
+use super::lower::{Lowering, Target, parameter};
 use crate::execution::interpreter::inputs::{Input, Inputs};
 use crate::execution::interpreter::obligations;
 use crate::execution::interpreter::program::{Program, State, VariableLocation};

@@ -1,7 +1,7 @@
 //! Resolves the reads and writes of a step log, which name `ref` parameters, to the model's variables and mapping macros.
 
-use mpcal_values::steps::Access;
 use mpcal_values::Value;
+use mpcal_values::steps::Access;
 
 use crate::execution::interpreter::program::{Process, Program, Referent, VariableLocation};
 use crate::ir::resolved::{Argument, MappingMacroId, Model, Variable, VariableId, VariableKind};
@@ -24,7 +24,10 @@ impl ResolvedAccess<'_> {
     }
 
     /// Returns the variable of this access, and those that its mapping macro receives by `ref`.
-    pub(crate) fn variables<'m>(&self, model: &'m Model) -> impl Iterator<Item = VariableId> + use<'m> {
+    pub(crate) fn variables<'m>(
+        &self,
+        model: &'m Model,
+    ) -> impl Iterator<Item = VariableId> + use<'m> {
         let refs = self
             .mapping
             .map_or(&[][..], |id| &model.mapping_macros[id.index()].refs);

@@ -3,10 +3,10 @@
 //! The element comes from one of two sources. The result of a logged read determines each choice of the mapping macro
 //! that is part of that result. For an unrecorded step, the caller may pass hints.
 
-use mpcal_values::operators as rt;
 use mpcal_values::Value;
+use mpcal_values::operators as rt;
 
-use super::direct::{is_name, mentions, Direct, Elements, Memo};
+use super::direct::{Direct, Elements, Memo, is_name, mentions};
 use super::request_ids::Numbering;
 use crate::execution::interpreter::context::EvalContext;
 use crate::execution::interpreter::inputs::Input;
@@ -104,11 +104,13 @@ impl<'r> EvalContext<'r> {
         let ExprKind::Function(bindings, body) = &yielded.kind else {
             return None;
         };
-        let [Binding {
-            names,
-            tuple: false,
-            set: domain,
-        }] = &bindings[..]
+        let [
+            Binding {
+                names,
+                tuple: false,
+                set: domain,
+            },
+        ] = &bindings[..]
         else {
             return None;
         };

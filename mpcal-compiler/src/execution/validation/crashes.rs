@@ -20,8 +20,8 @@ use crate::execution::interpreter::fault::Fault;
 use crate::execution::interpreter::program::{Process, Program, State};
 use crate::ir::resolved::{Initial, VariableId};
 use crate::ir::standard::Kind;
-use crate::ir::storage::crash::CrashEffect;
 use crate::ir::storage::ProcessStorage;
+use crate::ir::storage::crash::CrashEffect;
 
 /// The crash actions of a program.
 pub struct Crashes<'p> {

@@ -5,8 +5,8 @@
 
 use std::ops::ControlFlow;
 
-use mpcal_values::steps::Access;
 use mpcal_values::Value;
+use mpcal_values::steps::Access;
 
 use super::accesses::ResolvedAccess;
 use super::choices::yields_once;

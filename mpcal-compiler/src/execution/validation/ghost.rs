@@ -10,11 +10,11 @@
 
 use std::ops::ControlFlow;
 
+use mpcal_values::Value;
 use mpcal_values::operators::value_at;
 use mpcal_values::steps::Access;
-use mpcal_values::Value;
 
-use super::choices::{solve_steps, yields_once, Solution};
+use super::choices::{Solution, solve_steps, yields_once};
 use super::direct::mentions;
 use super::message_sets::messages_after;
 use crate::base::operators::Op;

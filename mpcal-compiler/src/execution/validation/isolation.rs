@@ -4,14 +4,14 @@
 //! take a step, nothing that other processes do can help. A step that needs a value which neither the log nor the
 //! process's own steps determine has no such verdict.
 
-use mpcal_values::steps::Access;
 use mpcal_values::Value;
+use mpcal_values::steps::Access;
 
 use super::crashes::Crashes;
 use super::effects::Effects;
 use super::step_matching::{Location, StepMatcher};
 use crate::base::source::Sources;
-use crate::execution::interpreter::context::{part, EvalContext};
+use crate::execution::interpreter::context::{EvalContext, part};
 use crate::execution::interpreter::program::{Pc, Process, Program, VariableLocation};
 use crate::ir::normal::{End, Step};
 use crate::ir::resolved::{Argument, Expr, ExprKind, VariableId, VariableKind};

@@ -1,10 +1,10 @@
 //! Explanations of why a logged step does not match the model: the read, write or guard to blame, with its location.
 
-use mpcal_values::steps::Access;
 use mpcal_values::Value;
+use mpcal_values::steps::Access;
 
 use super::accesses::ResolvedAccess;
-use super::effects::{Effects, Selection, MAX_ALTERNATIVES};
+use super::effects::{Effects, MAX_ALTERNATIVES, Selection};
 use super::step_matching::StepMatcher;
 use crate::base::source::{Sources, Span};
 use crate::execution::interpreter::program::{Process, Program};

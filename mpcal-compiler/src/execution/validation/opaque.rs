@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use mpcal_values::{opaque, Set, Value};
+use mpcal_values::{Set, Value, opaque};
 
 use crate::base::operators::Op;
 use crate::execution::interpreter::context::EvalContext;

@@ -10,8 +10,8 @@
 //! after the step are compared. Generated code may read such a variable once where the model reads it twice, or not at
 //! all if the value is unused.
 
-use mpcal_values::steps::Access;
 use mpcal_values::Value;
+use mpcal_values::steps::Access;
 
 use super::accesses::ResolvedAccess;
 use super::effects::Effects;
@@ -19,7 +19,7 @@ use super::isolation::covers;
 use super::mismatch::{Guard, Mismatch};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::execution::interpreter::context::{part, EvalContext};
+use crate::execution::interpreter::context::{EvalContext, part};
 use crate::execution::interpreter::fault::{Eval, Fault};
 use crate::execution::interpreter::program::{Process, Program, Referent, VariableLocation};
 use crate::execution::interpreter::section::{PathStop, Successors, Transition};

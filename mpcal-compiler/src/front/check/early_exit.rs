@@ -4,8 +4,8 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::ir::contract::ExitRule;
 use crate::ir::normal::Normal;
 use crate::ir::resolved::{Argument, Initial, Model, Process, VariableId};
-use crate::ir::storage::termination::last_section;
 use crate::ir::storage::ProcessStorage;
+use crate::ir::storage::termination::last_section;
 
 pub(crate) fn warn_early_exits(model: &Model, normal: &Normal, out: &mut Diagnostics) {
     for process in &model.processes {
@@ -29,7 +29,9 @@ pub(crate) fn warn_early_exits(model: &Model, normal: &Normal, out: &mut Diagnos
             );
             out.push(
                 Diagnostic::warning("early-exit", *span, message)
-                    .because(format!("`{name}` runs on the nodes of all its processes, and a finished node exits"))
+                    .because(format!(
+                        "`{name}` runs on the nodes of all its processes, and a finished node exits"
+                    ))
                     .and(last.span, "this step can reach `Done`")
                     .help("end the process with a `while (TRUE)` loop that keeps reading"),
             );

@@ -6,7 +6,7 @@ use std::collections::HashMap;
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
-use crate::ir::history::{arguments, bounds_of, HistorySlice};
+use crate::ir::history::{HistorySlice, arguments, bounds_of};
 use crate::ir::normal::{Normal, Step};
 use crate::ir::production::expression;
 use crate::ir::resolved::{Argument, BoundId, Expr, Model, VariableId};

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use super::bodies;
-use super::standard_mapping::{check_budget, wrong_initial, Contents};
+use super::standard_mapping::{Contents, check_budget, wrong_initial};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::front::resolve::each_inside;
-use crate::ir::message_sets::{is_send, SetUse};
+use crate::ir::message_sets::{SetUse, is_send};
 use crate::ir::production;
 use crate::ir::resolved::referents::Referents;
 use crate::ir::resolved::{Argument, Initial, Model, Stmt, StmtKind, Target, VariableId};

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, HashSet};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators::Op;
 use crate::base::source::Span;
-use crate::front::configuration::{configure, Configuration};
-use crate::ir::contract::{violation, PlacementRule};
+use crate::front::configuration::{Configuration, configure};
+use crate::ir::contract::{PlacementRule, violation};
 use crate::ir::normal::Normal;
 use crate::ir::production;
 use crate::ir::resolved::{

@@ -14,13 +14,13 @@ use crate::base::operators::Op;
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::front::configuration::Configuration;
-use crate::front::modules::program::{term, EntityId, EntityKind, Program};
-use crate::front::modules::{overrides, Input, Resolver, Site};
+use crate::front::modules::program::{EntityId, EntityKind, Program, term};
+use crate::front::modules::{Input, Resolver, Site, overrides};
 use crate::ir::resolved::{Expr, ExprKind, OperatorId};
 use crate::ir::translated::{ItemKind, TranslatedItem};
 use crate::syntax::ast::{self, Initial, StmtKind};
-use crate::syntax::region::{find_region, TLA};
-use crate::syntax::{has_plain_algorithm, label, File};
+use crate::syntax::region::{TLA, find_region};
+use crate::syntax::{File, has_plain_algorithm, label};
 
 /// Checks the definitions of a model's module, and the statements of its block.
 pub(crate) fn warn_renamed_in_model(

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Sources;
 use crate::ir::normal::Normal;
-use crate::ir::requests::{indices, overlap, RequestSets};
+use crate::ir::requests::{RequestSets, indices, overlap};
 use crate::ir::resolved::{ExprKind, MappingMacroId, Model};
 use crate::ir::standard::Kind;
-use crate::ir::storage::{uses, ParameterStorage, ProcessStorage};
+use crate::ir::storage::{ParameterStorage, ProcessStorage, uses};
 
 pub(crate) fn check_requests(
     sources: &Sources,

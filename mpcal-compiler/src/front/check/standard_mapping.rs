@@ -9,7 +9,7 @@
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators::Op;
 use crate::base::source::Span;
-use crate::ir::contract::{violation, CrashRule};
+use crate::ir::contract::{CrashRule, violation};
 use crate::ir::resolved::{
     Argument, Expr, ExprKind, Initial, MappingMacro, Model, VariableId, VariableKind,
 };

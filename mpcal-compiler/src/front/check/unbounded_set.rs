@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, HashSet};
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators::Op;
-use crate::ir::alpha_rename::free::{free_names, FreeName};
+use crate::ir::alpha_rename::free::{FreeName, free_names};
 use crate::ir::normal::{Normal, Section, Step};
 use crate::ir::patterns::{builtin, children};
 use crate::ir::resolved::referents::Referents;

@@ -11,7 +11,7 @@ use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, End, Jump, Normal, Section, Step};
 use crate::ir::resolved::{Expr, ExprKind, Model, VariableId};
 use crate::ir::standard::Kind;
-use crate::ir::storage::{uses, Backing, Delivery, ParameterStorage, ProcessStorage};
+use crate::ir::storage::{Backing, Delivery, ParameterStorage, ProcessStorage, uses};
 
 /// Warns of each crash that changes a process's state and that no crash branch models.
 pub(crate) fn warn_unchecked_crashes(model: &Model, normal: &Normal, out: &mut Diagnostics) {
@@ -240,9 +240,12 @@ impl Lint<'_> {
             ([], End::Either(arms)) => arms.iter().any(offers),
             ([], End::If(..)) => live_blocks(&block.end).into_iter().all(offers),
             (
-                [Step::Read {
-                    bound, parameter, ..
-                }, rest @ ..],
+                [
+                    Step::Read {
+                        bound, parameter, ..
+                    },
+                    rest @ ..,
+                ],
                 end,
             ) if backing(*parameter).and_then(Backing::kind) == Some(Kind::Crash) => {
                 let is_answer =

@@ -7,7 +7,7 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators::Op;
 use crate::base::source::Sources;
 use crate::ir::normal::Normal;
-use crate::ir::requests::indices::{is_infinite, unchecked_lookups, Domain, Lookup, Origin, Reach};
+use crate::ir::requests::indices::{Domain, Lookup, Origin, Reach, is_infinite, unchecked_lookups};
 use crate::ir::resolved::{ConstantId, Expr, ExprKind, Model};
 use crate::syntax::ast::Quantifier;
 

@@ -19,7 +19,9 @@ pub(crate) fn warn_volatile_resources(model: &Model, normal: &Normal, out: &mut 
             }
 
             let reason = match argument {
-                _ if !contract.resets_in_crash() => "the checker's crashes leave this variable unchanged",
+                _ if !contract.resets_in_crash() => {
+                    "the checker's crashes leave this variable unchanged"
+                }
                 Argument::Ref(global, ..) if resets_other_nodes(model, normal, *global) => {
                     "the checker's crashes reset this whole variable, including the parts on other nodes"
                 }

@@ -3,9 +3,9 @@
 //! Many projects have an unedited copy. Where possible, the checker therefore evaluates the override too, and warns
 //! only if the results differ.
 
+use mpcal_eval::Difference;
 use mpcal_eval::library::{self, LibraryOperator};
 use mpcal_eval::spec::{Builtin, Definition, Location, Spec, Term, TermKind};
-use mpcal_eval::Difference;
 
 use crate::base::source::{Sources, Span};
 

@@ -16,13 +16,13 @@
 //! unambiguous, and released versions of this compiler accept them.
 
 use super::{Configuration, ConfiguredValue, Override, SectionEntry, SectionSupport};
-use crate::base::diagnostic::{count_of, nearest, Diagnostic, Diagnostics};
+use crate::base::diagnostic::{Diagnostic, Diagnostics, count_of, nearest};
 use crate::base::operators;
 use crate::base::source::{Source, Span};
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{Literal, Role};
-use crate::syntax::lex::{lex, LexerStop, Token, TokenKind};
 use crate::syntax::MAX_DEPTH;
+use crate::syntax::lex::{LexerStop, Token, TokenKind, lex};
 
 /// The form of the text that follows a keyword in a TLC configuration, such as one name or a list of names.
 #[derive(Clone, Copy)]
@@ -332,7 +332,7 @@ impl<'s> ConfigurationParser<'s> {
         self.note_name(NameScope::Root);
         let mut name = match self.operator_symbol() {
             Some(_) if !is_assigned => {
-                return Err(suggest_definition(self.expected("a name or a keyword")))
+                return Err(suggest_definition(self.expected("a name or a keyword")));
             }
             Some(_) | None => self.operator("a name or a keyword")?,
         };
@@ -470,25 +470,35 @@ impl<'s> ConfigurationParser<'s> {
     fn value(&mut self, depth: u16) -> ConfigResult<Literal> {
         let text = self.text();
         let value = match self.rest {
-            [Token {
-                kind: TokenKind::Number,
-                ..
-            }, ..] => return self.number(None),
-            [Token {
-                kind: TokenKind::Symbol("-"),
-                ..
-            }, Token {
-                kind: TokenKind::Number,
-                ..
-            }, ..] => {
+            [
+                Token {
+                    kind: TokenKind::Number,
+                    ..
+                },
+                ..,
+            ] => return self.number(None),
+            [
+                Token {
+                    kind: TokenKind::Symbol("-"),
+                    ..
+                },
+                Token {
+                    kind: TokenKind::Number,
+                    ..
+                },
+                ..,
+            ] => {
                 let minus = self.advance();
                 return self.number(Some(minus));
             }
-            [Token {
-                kind: TokenKind::Symbol("{"),
-                span,
-                ..
-            }, ..] => {
+            [
+                Token {
+                    kind: TokenKind::Symbol("{"),
+                    span,
+                    ..
+                },
+                ..,
+            ] => {
                 if depth >= MAX_DEPTH {
                     let message = format!("sets are nested more than {MAX_DEPTH} deep");
                     return Err(Diagnostic::error("nesting-too-deep", *span, message).into());
@@ -501,12 +511,13 @@ impl<'s> ConfigurationParser<'s> {
                 }));
             }
             // TLC removes the quotes and leaves escapes as they are written.
-            [Token {
-                kind: TokenKind::String,
-                ..
-            }, ..]
-                if !has_escaped_star(text) =>
-            {
+            [
+                Token {
+                    kind: TokenKind::String,
+                    ..
+                },
+                ..,
+            ] if !has_escaped_star(text) => {
                 let string = text[1..text.len() - 1].into();
                 self.found.words.push(string);
                 Literal::Str(string)

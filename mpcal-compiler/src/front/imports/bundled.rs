@@ -1,12 +1,12 @@
 //! The differences between the bundled module `Standard` and a library in a file.
 
-use super::library::too_many_modules;
 use super::Linker;
+use super::library::too_many_modules;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Source;
-use crate::front::standard::{is_operator, MODULE, TEXT};
+use crate::front::standard::{MODULE, TEXT, is_operator};
 use crate::syntax;
-use crate::syntax::ast::{is_standard_statement, Block, Import, ImportSource, Module, Name, Unit};
+use crate::syntax::ast::{Block, Import, ImportSource, Module, Name, Unit, is_standard_statement};
 
 /// Returns the `from` clause of `import`, which is `from Standard` by default.
 pub(super) fn source_of(import: &Import) -> ImportSource {

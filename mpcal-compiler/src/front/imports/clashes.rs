@@ -1,9 +1,9 @@
 //! The diagnostics for the clashes between a library and its importer that renaming cannot resolve.
 
+use super::Linker;
 use super::importer::Importer;
 use super::occurrences::{NameSet, Occurrences};
 use super::substitution::is_reserved;
-use super::Linker;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators;
 use crate::base::source::{Sources, Span};

@@ -2,10 +2,10 @@
 //!
 //! A second copy would differ from the first: a configuration overrides only one, and each is its own model value.
 
+use super::Linker;
 use super::importer::{Importer, Scope};
 use super::library::Library;
 use super::occurrences::{NameSet, Occurrences, Renaming, Role, Tree};
-use super::Linker;
 use crate::base::diagnostic::Diagnostic;
 use crate::base::fresh_name::fresh_name;
 use crate::base::source::Span;

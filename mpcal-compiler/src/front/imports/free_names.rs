@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::occurrences::{visit_node, NameSet, Occurrences, Role};
+use super::occurrences::{NameSet, Occurrences, Role, visit_node};
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{
     Argument, Binding, Block, Definition, Expr, ExprKind, Initial, Parameter, PathSegment, Stmt,

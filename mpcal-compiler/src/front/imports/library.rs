@@ -2,9 +2,9 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::importer::{position, Importer};
-use super::occurrences::{is_identifier, NameSet, Occurrences, Renaming, Tree};
-use super::{bundled, Linker};
+use super::importer::{Importer, position};
+use super::occurrences::{NameSet, Occurrences, Renaming, Tree, is_identifier};
+use super::{Linker, bundled};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::fresh_name::fresh_name;
 use crate::base::operators::STANDARD_MODULES;

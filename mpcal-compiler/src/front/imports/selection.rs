@@ -5,12 +5,12 @@
 
 use std::collections::{BTreeMap, HashSet};
 
+use super::Linker;
 use super::free_names::FreeNames;
 use super::importer::Scope;
 use super::library::Library;
-use super::occurrences::{items, NameSet, Occurrences};
-use super::substitution::{constants, Argument};
-use super::Linker;
+use super::occurrences::{NameSet, Occurrences, items};
+use super::substitution::{Argument, constants};
 use crate::base::diagnostic::{Annotation, Diagnostic};
 use crate::base::operators;
 use crate::base::source::Span;

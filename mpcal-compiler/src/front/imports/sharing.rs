@@ -7,7 +7,7 @@ use std::collections::{HashMap, HashSet};
 
 use super::importer::Importer;
 use super::library::Library;
-use super::occurrences::{items, Renaming, Role, Tree};
+use super::occurrences::{Renaming, Role, Tree, items};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{Block, Unit};

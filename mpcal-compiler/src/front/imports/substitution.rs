@@ -5,11 +5,11 @@
 
 use std::collections::HashSet;
 
+use super::Linker;
 use super::importer::Scope;
 use super::library::Library;
-use super::occurrences::{is_identifier, items, NameSet, Occurrences, Renaming, Tree};
-use super::Linker;
-use crate::base::diagnostic::{count_of, Diagnostic};
+use super::occurrences::{NameSet, Occurrences, Renaming, Tree, is_identifier, items};
+use crate::base::diagnostic::{Diagnostic, count_of};
 use crate::base::fresh_name::fresh_name;
 use crate::base::operators;
 use crate::base::symbol::Symbol;
@@ -20,8 +20,7 @@ use crate::syntax::ast::{Definition, Expr, ExprKind, Import, ImportSource, Name,
 const TRANSLATION_NAMES: &str = "Init Next ProcSet Spec Terminating Termination pc stack vars";
 
 /// The names that TLA+ allows, but that end an expression in PlusCal.
-const KEYWORDS: &str =
-    "assert await begin call define do either else elsif end fair goto if macro or print \
+const KEYWORDS: &str = "assert await begin call define do either else elsif end fair goto if macro or print \
     procedure process return skip then variable variables when while with";
 
 /// A constant of a library, with the importer's expression for it.

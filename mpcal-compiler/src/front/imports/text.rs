@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use super::occurrences::{is_identifier, Tree};
+use super::occurrences::{Tree, is_identifier};
 use super::substitution::is_argument;
 use crate::base::diagnostic::Diagnostics;
 use crate::base::source::{MappedText, Mapping, Sources, Span};
 use crate::syntax::ast::{Definition, Expr, Name, Unit};
-use crate::syntax::lex::{lex_range, Token, TokenKind};
+use crate::syntax::lex::{Token, TokenKind, lex_range};
 
 /// A printer of units, which lexes each file once.
 pub(super) struct Printer<'s> {

@@ -6,8 +6,8 @@
 use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 
-use super::program::{Definition, EntityId, EntityKind, InstanceId, ModuleId, Program};
 use super::Rules;
+use super::program::{Definition, EntityId, EntityKind, InstanceId, ModuleId, Program};
 use crate::base::diagnostic::Diagnostic;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{BoundId, ExprKind};
@@ -193,7 +193,9 @@ impl Contexts {
         let added = &program.instances[instance];
         let id = self.list.len();
         if id > MAX_CONTEXTS || self.list[parent].depth >= MAX_DEPTH {
-            let message = format!("more than {MAX_CONTEXTS} instances, or instances nested more than {MAX_DEPTH} deep");
+            let message = format!(
+                "more than {MAX_CONTEXTS} instances, or instances nested more than {MAX_DEPTH} deep"
+            );
             let error = Diagnostic::error("nesting-too-deep", added.span, message);
             self.overflow.get_or_insert(error);
             return None;

@@ -2,10 +2,10 @@
 
 use std::collections::HashSet;
 
-use super::program::{term, Definition, EntityKind, Subscripted, BLOCK_NAME, TEMPORAL, UNBOUNDED};
-use super::reference::{declared, Target};
+use super::program::{BLOCK_NAME, Definition, EntityKind, Subscripted, TEMPORAL, UNBOUNDED, term};
+use super::reference::{Target, declared};
 use super::units::{differs_from_declaration, never_defined, recursive_parameters};
-use super::{defined_twice, Resolver};
+use super::{Resolver, defined_twice};
 use crate::base::diagnostic::Diagnostic;
 use crate::base::operators::Op;
 use crate::base::source::Span;
@@ -310,7 +310,9 @@ impl Resolver<'_> {
             None => {
                 let advice = match self.defining {
                     name if name.is_empty() => "write `CHOOSE x \\in S : …`".to_owned(),
-                    name => format!("override `{name}` in the configuration, for example with a model value: `CONSTANT {name} = {name}`"),
+                    name => format!(
+                        "override `{name}` in the configuration, for example with a model value: `CONSTANT {name} = {name}`"
+                    ),
                 };
                 let message = format!("cannot evaluate a `CHOOSE` without a set: {advice}");
                 unbounded(&message, whole)

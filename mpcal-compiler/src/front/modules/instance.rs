@@ -14,17 +14,17 @@
 
 use std::rc::Rc;
 
+use super::Resolver;
 use super::level::Level;
 use super::program::{
-    apply, term, Definition, EntityId, EntityKind, Instance, InstanceId, ModuleId, BLOCK_NAME,
+    BLOCK_NAME, Definition, EntityId, EntityKind, Instance, InstanceId, ModuleId, apply, term,
 };
-use super::reference::{canonical, Target};
-use super::Resolver;
+use super::reference::{Target, canonical};
 use crate::base::diagnostic::Diagnostic;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition};
 use crate::syntax::ast;
-use crate::syntax::region::{has_markers, TLA};
+use crate::syntax::region::{TLA, has_markers};
 
 impl Resolver<'_> {
     /// Adds an instance without its substitutions.

@@ -249,7 +249,7 @@ impl Checker<'_> {
             ExprKind::Call(entity, arguments) => {
                 let level = match self.program.subscripted(term) {
                     None => {
-                        return self.call(&self.program.entity(*entity).signature, 0, arguments)
+                        return self.call(&self.program.entity(*entity).signature, 0, arguments);
                     }
                     Some(Subscripted::ActionOrStutter | Subscripted::ActionAndChange) => {
                         Level::Action

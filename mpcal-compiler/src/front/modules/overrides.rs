@@ -6,10 +6,10 @@
 use std::rc::Rc;
 
 use super::level::Level;
-use super::program::{term, Definition, EntityId, EntityKind, Module, ModuleId, Program};
+use super::program::{Definition, EntityId, EntityKind, Module, ModuleId, Program, term};
 use super::reference::{built_in, builtin, canonical};
-use super::{wrong_arity, Rules};
-use crate::base::diagnostic::{count_of, nearest, Diagnostic};
+use super::{Rules, wrong_arity};
+use crate::base::diagnostic::{Diagnostic, count_of, nearest};
 use crate::base::operators::{self, Op};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
@@ -177,7 +177,7 @@ impl Matcher<'_, '_> {
             ConfiguredValue::Value(literal) => {
                 return Ok(self.define(replaced, span, |matcher, _| {
                     matcher.value(literal, span).kind
-                }))
+                }));
             }
         };
         if self.is_strict {

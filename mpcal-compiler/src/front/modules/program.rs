@@ -17,8 +17,8 @@
 use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 
-use super::level::Signature;
 use super::Rules;
+use super::level::Signature;
 use crate::base::diagnostic::Diagnostics;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;

@@ -6,9 +6,9 @@
 
 use std::collections::HashMap;
 
+use super::Rules;
 use super::overrides::Match;
 use super::program::{EntityId, Member, ModuleId, Program};
-use super::Rules;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 

@@ -1,8 +1,8 @@
 //! Name resolution for uses of operators: applications, qualified names, and operators that are passed as arguments.
 
-use super::program::{term, EntityId, EntityKind, ModuleId, BLOCK_NAME};
 use super::Resolver;
-use crate::base::diagnostic::{count_of, Diagnostic};
+use super::program::{BLOCK_NAME, EntityId, EntityKind, ModuleId, term};
+use crate::base::diagnostic::{Diagnostic, count_of};
 use crate::base::operators::{self, Op, Operator};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
@@ -295,7 +295,7 @@ impl Resolver<'_> {
             target = match (instance, rest) {
                 (_, []) => break,
                 (None, _) if self.is_strict() => {
-                    return self.select(target, terms, rest, arity, span)
+                    return self.select(target, terms, rest, arity, span);
                 }
                 (None, _) => return Some(uncompilable(PROOF_ONLY, span)),
                 (Some((instance, module)), [(next, _), ..]) => {

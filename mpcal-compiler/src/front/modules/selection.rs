@@ -5,9 +5,9 @@
 //!
 //! Rules: *TLA+2: A Preliminary Guide*, section 6.
 
-use super::program::{bindings, term, Definition, EntityKind, Program, Subscripted};
-use super::reference::{canonical, declared, Target};
 use super::Resolver;
+use super::program::{Definition, EntityKind, Program, Subscripted, bindings, term};
+use super::reference::{Target, canonical, declared};
 use crate::base::diagnostic::Diagnostic;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;

@@ -6,8 +6,8 @@
 
 use std::collections::HashSet;
 
-use super::program::{EntityId, EntityKind, Member, ModuleId};
 use super::Resolver;
+use super::program::{EntityId, EntityKind, Member, ModuleId};
 use crate::base::operators::{CHECKER_ONLY, OPERATORS};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;

@@ -6,7 +6,7 @@ use std::collections::HashSet;
 
 use super::program::{Entity, EntityId, EntityKind, Instance, InstanceId, Member, ModuleId};
 use super::reference::{built_in, canonical};
-use super::{Resolver, MAX_DIAGNOSTICS};
+use super::{MAX_DIAGNOSTICS, Resolver};
 use crate::base::diagnostic::Diagnostic;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;

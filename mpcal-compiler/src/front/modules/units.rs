@@ -4,11 +4,11 @@ use std::rc::Rc;
 
 use super::expr::arities;
 use super::level::{self, Level};
-use super::program::{term, Definition, EntityId, EntityKind, Module, ModuleId};
-use super::reference::{declared, PROOF_ONLY};
+use super::program::{Definition, EntityId, EntityKind, Module, ModuleId, term};
+use super::reference::{PROOF_ONLY, declared};
 use super::{PostponedUnit, Resolver, Site};
-use crate::base::diagnostic::{count_of, Diagnostic};
-use crate::base::operators::{extended_by, STANDARD_MODULES};
+use crate::base::diagnostic::{Diagnostic, count_of};
+use crate::base::operators::{STANDARD_MODULES, extended_by};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::front::{community, load};
@@ -83,11 +83,7 @@ impl<'a> Resolver<'a> {
             .name
             .as_ref()
             .is_some_and(|name| extended.contains(&name.text));
-        if is_extended {
-            &[]
-        } else {
-            &text.translation
-        }
+        if is_extended { &[] } else { &text.translation }
     }
 
     fn add_module(&mut self, module: Module<'a>) -> ModuleId {

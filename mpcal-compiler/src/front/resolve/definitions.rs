@@ -6,12 +6,12 @@ use std::rc::Rc;
 
 use super::overrides::EntryId;
 use super::{ModelBuilder, SavedScope, ScopeEntry};
-use crate::base::operators::{row_at, Op, Operator};
+use crate::base::operators::{Op, Operator, row_at};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::front::configuration::literal;
 use crate::front::modules::contexts::{ContextId, Substitution, Use};
-use crate::front::modules::program::{apply, EntityId, EntityKind, ModuleId};
+use crate::front::modules::program::{EntityId, EntityKind, ModuleId, apply};
 use crate::front::modules::wrong_arity;
 use crate::ir::resolved::{BoundId, Definition, Expr, ExprKind, OperatorId};
 use crate::syntax::ast::{self, ExprKind as A};

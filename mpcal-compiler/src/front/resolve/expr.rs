@@ -8,8 +8,8 @@ use super::{ModelBuilder, ScopeEntry};
 use crate::base::fresh_name::fresh_name;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::front::modules::program::{EntityId, InstanceId, BLOCK_NAME};
 use crate::front::modules::Site;
+use crate::front::modules::program::{BLOCK_NAME, EntityId, InstanceId};
 use crate::ir::resolved::{
     Binding, BoundId, Expr, ExprKind, LetDefinition, PathStep, VariableId, VariableKind,
 };

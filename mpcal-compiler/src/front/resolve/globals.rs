@@ -7,7 +7,7 @@
 
 use std::collections::HashSet;
 
-use super::{stmt, ModelBuilder, ScopeEntry};
+use super::{ModelBuilder, ScopeEntry, stmt};
 use crate::base::diagnostic::Diagnostic;
 use crate::base::source::Span;
 use crate::ir::resolved::dependencies::referenced_operators;
@@ -235,7 +235,9 @@ impl ModelBuilder<'_, '_> {
             Diagnostic::error("unknown-name", at, message)
                 .because("it calls the procedure")
                 .and(variable.span, "the variable belongs to another process")
-                .help(format!("declare `{name}` in this process, too, or make it a parameter of the procedure")),
+                .help(format!(
+                    "declare `{name}` in this process, too, or make it a parameter of the procedure"
+                )),
         );
     }
 

@@ -13,8 +13,8 @@ use std::rc::Rc;
 
 use super::observed::ProcessVariables;
 use super::usage::Usage;
-use super::{accepted, passed, stmt, MappingSide, ModelBuilder, ScopeEntry};
-use crate::base::diagnostic::{count_of, Diagnostic};
+use super::{MappingSide, ModelBuilder, ScopeEntry, accepted, passed, stmt};
+use crate::base::diagnostic::{Diagnostic, count_of};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::front::standard::{self, Importable};

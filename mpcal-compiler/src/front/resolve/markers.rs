@@ -4,7 +4,7 @@ use super::{MappingSide, ModelBuilder};
 use crate::base::diagnostic::Diagnostic;
 use crate::ir::environment::Marker;
 use crate::ir::resolved::{ExprKind, StmtKind};
-use crate::syntax::ast::{Name, FAULT, HOLD};
+use crate::syntax::ast::{FAULT, HOLD, Name};
 
 impl ModelBuilder<'_, '_> {
     /// Resolves the imported statement `name()`, or returns `None` if it is not a marker.

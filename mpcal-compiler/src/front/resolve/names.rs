@@ -1,7 +1,7 @@
 //! The names that no module defines: those of the block, and those that its translation will declare.
 
 use super::{MappingSide, ModelBuilder, ScopeEntry};
-use crate::base::diagnostic::{count_of, Diagnostic};
+use crate::base::diagnostic::{Diagnostic, count_of};
 use crate::base::operators::{self, Op, Operator};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
@@ -10,7 +10,7 @@ use crate::front::modules::program::EntityId;
 use crate::ir::alpha_rename::AlphaRenamer;
 use crate::ir::resolved::{ExprKind, VariableId};
 use crate::syntax::ast;
-use crate::syntax::region::{has_markers, TLA};
+use crate::syntax::region::{TLA, has_markers};
 
 impl<'a> ModelBuilder<'a, '_> {
     pub(super) fn lookup(&self, name: &str) -> Option<ScopeEntry> {
@@ -56,13 +56,13 @@ impl<'a> ModelBuilder<'a, '_> {
                 .because("the translation defines it after the operators that the block uses")
                 .help("pass the set to the operator as an argument"),
             ("pc" | "stack" | "ProcSet", _) => {
-                return ExprKind::Opaque(name, "it is a name of the PlusCal translation")
+                return ExprKind::Opaque(name, "it is a name of the PlusCal translation");
             }
             _ if let Some(op) = operators::infix(&name) => return ExprKind::BuiltinRef(op),
             _ => {
                 return self
                     .process_variable(name, span)
-                    .unwrap_or_else(|| self.unknown(&name, span))
+                    .unwrap_or_else(|| self.unknown(&name, span));
             }
         };
         self.out.push(problem);

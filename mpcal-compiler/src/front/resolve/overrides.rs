@@ -8,10 +8,10 @@ mod compat;
 use std::collections::HashMap;
 
 pub(crate) use self::compat::warn_specialized_values;
-use super::definitions::Occurrence;
 use super::ModelBuilder;
+use super::definitions::Occurrence;
 use crate::base::diagnostic::{Diagnostic, Severity};
-use crate::base::operators::{row_at, Fixity, Operator};
+use crate::base::operators::{Fixity, Operator, row_at};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::front::configuration::{ConfiguredValue, Override};

@@ -3,8 +3,8 @@
 //! These are operators of the model's module, and may use names that the translation declares, such as `pc`. A temporal
 //! property is split into its conjuncts, so that those about a single state or step can be checked during the search.
 
-use super::definitions::Occurrence;
 use super::ModelBuilder;
+use super::definitions::Occurrence;
 use crate::base::diagnostic::Diagnostic;
 use crate::base::operators::Op;
 use crate::base::source::Span;
@@ -260,7 +260,7 @@ impl<'a> ModelBuilder<'a, '_> {
                 Formula::Steps(self.expr(action), (!is_all).then(|| self.expr(subscript)))
             }
             A::Junction(true, items) => {
-                return items.iter().for_each(|item| self.always(item, parts))
+                return items.iter().for_each(|item| self.always(item, parts));
             }
             A::Prefix("[]", _) => return self.property(e, parts),
             _ => Formula::Always(self.expr(e)),

@@ -5,7 +5,7 @@
 //! then, the statement is a `goto` to [`PLACEHOLDER`].
 
 use super::usage::Usage;
-use super::{stmt, ModelBuilder};
+use super::{ModelBuilder, stmt};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use super::{ModelBuilder, ScopeEntry};
-use crate::base::diagnostic::{count_of, Diagnostic};
+use crate::base::diagnostic::{Diagnostic, count_of};
 use crate::base::source::Span;
 use crate::ir::regions::RegionKind;
 use crate::ir::resolved::referents::{Referent, Referents};

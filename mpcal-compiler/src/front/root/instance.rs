@@ -6,11 +6,11 @@
 
 use std::collections::HashMap;
 
-use crate::base::diagnostic::{count_of, Diagnostic, Diagnostics};
+use crate::base::diagnostic::{Diagnostic, Diagnostics, count_of};
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::front::configuration::{Configuration, ConfiguredValue, Override};
-use crate::front::load::{load, ModuleReader};
+use crate::front::load::{ModuleReader, load};
 use crate::syntax::ast::{Block, Definition, Expr, ExprKind, Module, ModuleInstance, Name, Unit};
 
 /// Returns the instance if `unit` is an unnamed `INSTANCE`, which imports definitions under their own names.

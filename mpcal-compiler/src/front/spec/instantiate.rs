@@ -12,12 +12,12 @@ use crate::base::diagnostic::Diagnostics;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::front::configuration::value;
-use crate::front::modules::contexts::{merges_variables, ContextId, Contexts, Use, ROOT};
+use crate::front::modules::contexts::{ContextId, Contexts, ROOT, Use, merges_variables};
 use crate::front::modules::program::{
-    unbounded_set, Definition, EntityId, EntityKind, Program, Subscripted, UNBOUNDED,
+    Definition, EntityId, EntityKind, Program, Subscripted, UNBOUNDED, unbounded_set,
 };
 use crate::ir::resolved::{BoundId, Expr, ExprKind};
-use crate::ir::terms::{builtin_of, term, Lower};
+use crate::ir::terms::{Lower, builtin_of, term};
 
 /// A definition whose id has been handed out, and whose body is still to be copied.
 struct Pending {

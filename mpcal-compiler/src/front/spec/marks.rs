@@ -14,7 +14,7 @@ use crate::base::operators::{self, Op};
 use crate::base::source::{Source, Sources, Span};
 use crate::front::community;
 use crate::front::modules::program::{EntityId, EntityKind, Program};
-use crate::ir::evaluation::{is_streamed, SetLoop, Target};
+use crate::ir::evaluation::{SetLoop, Target, is_streamed};
 use crate::ir::patterns::{children, is_name, mentions};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition, Variable};
 use crate::ir::terms::loop_operands;

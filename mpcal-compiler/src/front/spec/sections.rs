@@ -12,7 +12,7 @@ use crate::base::source::Span;
 use crate::front::configuration::{Configuration, SectionEntry};
 use crate::front::imports::invariants;
 use crate::front::modules::level::Level;
-use crate::front::modules::program::{term, Program};
+use crate::front::modules::program::{Program, term};
 use crate::ir::resolved::{Expr, ExprKind};
 use crate::ir::terms::Lower;
 

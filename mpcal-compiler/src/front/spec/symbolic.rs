@@ -12,7 +12,7 @@ use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::front::configuration::ConfiguredValue;
 use crate::front::modules::overrides::Match;
-use crate::front::modules::program::{term, Definition, EntityId, EntityKind, Program};
+use crate::front::modules::program::{Definition, EntityId, EntityKind, Program, term};
 use crate::ir::resolved::{Expr, ExprKind, Literal};
 
 /// The maximum number of definitions through which an infinite set is recognized.

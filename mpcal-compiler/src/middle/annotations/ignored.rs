@@ -6,15 +6,15 @@
 use std::collections::HashSet;
 
 use super::{opaque, open, resource, specialize};
-use crate::base::diagnostic::{nearest, Diagnostic, Diagnostics};
+use crate::base::diagnostic::{Diagnostic, Diagnostics, nearest};
 use crate::base::source::{Source, Sources, Span};
 use crate::front::imports::Libraries;
 use crate::front::{crashes, edition};
 use crate::ir::resolved::Model;
 use crate::syntax::annotations::keywords::{
-    clause, Claim, Keyword, CONTRACT, EDITION, HISTORY, KEYWORDS, SPECIALIZE,
+    CONTRACT, Claim, EDITION, HISTORY, KEYWORDS, Keyword, SPECIALIZE, clause,
 };
-use crate::syntax::annotations::{mentions, Mention};
+use crate::syntax::annotations::{Mention, mentions};
 use crate::syntax::ast::Block;
 use crate::syntax::{contract, has_block};
 

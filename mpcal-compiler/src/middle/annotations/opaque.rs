@@ -146,10 +146,10 @@ pub(super) fn rust_type(text: &str) -> Result<Option<Symbol>, String> {
     {
         match path.split_once("::") {
             Some(("self" | "super" | "Self", _)) => {
-                return Err(format!("the path `{path}` must start with `crate`"))
+                return Err(format!("the path `{path}` must start with `crate`"));
             }
             None if path == "Bytes" => {
-                return Err("inside another type, `Bytes` is written `bytes::Bytes`".to_owned())
+                return Err("inside another type, `Bytes` is written `bytes::Bytes`".to_owned());
             }
             None if !path.is_empty() && !PRELUDE.contains(&path) => {
                 return Err(format!(

@@ -2,7 +2,7 @@
 
 use crate::base::source::{Source, Sources, Span};
 use crate::syntax::annotations::keywords::SPECIALIZE;
-use crate::syntax::annotations::{mentions, Mention};
+use crate::syntax::annotations::{Mention, mentions};
 
 /// Returns `true` if the model's file has the annotation.
 pub(crate) fn is_requested(sources: &Sources) -> bool {

@@ -8,11 +8,11 @@ use super::{Analysis, Cost, Excess, Size};
 use crate::base::operators::Op;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, OperatorId};
 use crate::ir::types::Type;
+use crate::middle::plan::Intrinsic;
 use crate::middle::plan::recursion::{
     branches_indirectly, fan_out, halves, is_call_of, is_memoized, leads_to, self_calls,
 };
 use crate::middle::plan::terms::{as_filter, builtin, children, is_name, is_same, mentions};
-use crate::middle::plan::Intrinsic;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Direction {

@@ -1,12 +1,12 @@
 //! The cost and the size of each kind of expression. The costs mirror the back end and `mpcal-values`.
 
-use super::size::{part_name, position_name, ITEM, KEY};
+use super::size::{ITEM, KEY, part_name, position_name};
 use super::{Analysis, Cost, Size};
 use crate::base::operators::Op;
 use crate::ir::resolved::{Binding, Expr, ExprKind, PathStep};
 use crate::ir::types::Type;
-use crate::middle::plan::terms::{as_loop, builtin, children, conjuncts, is_same, IndexSearch};
 use crate::middle::plan::Intrinsic;
+use crate::middle::plan::terms::{IndexSearch, as_loop, builtin, children, conjuncts, is_same};
 use crate::syntax::ast::Quantifier;
 
 /// The magnitude from which a literal is stated in a cost.
@@ -17,10 +17,13 @@ fn without_offset(e: &Expr) -> &Expr {
     match builtin(e) {
         Some((
             Op::Plus | Op::Minus,
-            [base, Expr {
-                kind: ExprKind::Int(..LARGE),
-                ..
-            }],
+            [
+                base,
+                Expr {
+                    kind: ExprKind::Int(..LARGE),
+                    ..
+                },
+            ],
         )) => without_offset(base),
         _ => e,
     }

@@ -4,8 +4,8 @@ use super::size::{ITEM, KEY};
 use super::{Analysis, Cost, Size};
 use crate::ir::resolved::Expr;
 use crate::ir::types::Type;
-use crate::middle::plan::terms::{conjuncts, IndexSearch};
 use crate::middle::plan::Intrinsic;
+use crate::middle::plan::terms::{IndexSearch, conjuncts};
 
 impl<'p> Analysis<'p> {
     /// Adds the cost of starting `search`, and returns the size of the elements that it selects.

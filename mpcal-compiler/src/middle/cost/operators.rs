@@ -5,8 +5,8 @@ use super::{Analysis, Cost, Excess, Size};
 use crate::base::operators::Op;
 use crate::ir::resolved::{Expr, ExprKind};
 use crate::ir::types::Type;
-use crate::middle::plan::terms::{as_emptiness_test, as_filter, conjuncts, IndexSearch};
 use crate::middle::plan::Intrinsic;
+use crate::middle::plan::terms::{IndexSearch, as_emptiness_test, as_filter, conjuncts};
 
 /// Returns `true` if a sequence operator may visit all of a value of type `ty`.
 fn is_flat(ty: &Type) -> bool {

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::polynomial::Marker;
 use super::Cost;
+use super::polynomial::Marker;
 use crate::ir::resolved::PathStep;
 use crate::ir::types::{Record, Type};
 
@@ -30,11 +30,7 @@ pub(super) fn position_name(position: i64) -> String {
 
 /// Returns the name of a part in a path of the state, where the items of a tuple are not told apart.
 pub(super) fn stored_name(name: &str) -> &str {
-    if name.starts_with('#') {
-        ITEM
-    } else {
-        name
-    }
+    if name.starts_with('#') { ITEM } else { name }
 }
 
 /// Returns `true` if a value of type `ty` can be nested to any depth.

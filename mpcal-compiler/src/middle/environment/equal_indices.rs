@@ -12,9 +12,9 @@
 use super::builder::Builder;
 use super::held::bind_indices;
 use super::one_step::is_same_index;
-use super::rejection::{read_sites_of, ReadSite};
+use super::rejection::{ReadSite, read_sites_of};
 use super::resources::{Resource, Resources};
-use super::split::{split_steps, Split};
+use super::split::{Split, split_steps};
 use crate::base::operators::Op;
 use crate::base::source::Sources;
 use crate::base::symbol::Symbol;

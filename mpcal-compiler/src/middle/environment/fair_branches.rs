@@ -25,7 +25,7 @@ use crate::ir::normal::{Block, End, Normal, Step};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, Standard, Stmt, StmtKind, VariableId};
 use crate::ir::scenario::Scenario;
 use crate::ir::trees::Trees;
-use crate::middle::annotations::fair::{ignored, FairChoice};
+use crate::middle::annotations::fair::{FairChoice, ignored};
 use crate::middle::normalize::normalize;
 
 /// A mapped variable, with `true` for its writes or `false` for its reads.

@@ -9,7 +9,7 @@ use std::collections::HashMap;
 
 use self::slot::Slot;
 use super::builder::Builder;
-use super::rejection::{may_miss, may_postpone, read_sites, ReadSite};
+use super::rejection::{ReadSite, may_miss, may_postpone, read_sites};
 use super::resources::{Resource, ResourceId, Resources};
 use super::slice;
 use crate::base::operators::Op;

@@ -3,13 +3,13 @@
 //! The environment moves only between steps, and holds one answer. A mapping macro chooses again at each read, so the
 //! checker would miss the hang.
 
-use super::rejection::{held_answers, read_sites_of, ReadSite};
+use super::rejection::{ReadSite, held_answers, read_sites_of};
 use super::resources::{Resource, Resources};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::front::check::is_same_call_index;
-use crate::ir::contract::{violation, WriteEffect};
+use crate::ir::contract::{WriteEffect, violation};
 use crate::ir::normal::{Normal, Step};
 use crate::ir::resolved::{Expr, ExprKind, Model, VariableId};
 

@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use super::resources::{Resource, Resources};
 use super::slice::Taint;
-use super::split::{split_block, split_steps, Split};
+use super::split::{Split, split_block, split_steps};
 use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;

@@ -10,7 +10,7 @@ use crate::base::operators::Op;
 use crate::ir::environment::Purpose;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{Binding, Expr, ExprKind, Initial, MappingMacroId, VariableId};
-use crate::ir::scenario::{CrashVariables, Scenario, ACCESS_KEY};
+use crate::ir::scenario::{ACCESS_KEY, CrashVariables, Scenario};
 use crate::ir::standard::Kind;
 use crate::ir::storage::crash::CrashEffect;
 use crate::ir::storage::{Delivery, ProcessStorage};

@@ -12,7 +12,7 @@ use super::builder::Builder;
 use crate::base::operators::Op;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{Binding, Expr, ExprKind, MappingMacroId, VariableId};
-use crate::ir::scenario::{Scenario, ACCESS_KEY};
+use crate::ir::scenario::{ACCESS_KEY, Scenario};
 use crate::ir::storage::{Delivery, ProcessStorage};
 
 /// Declares the table of each link that can repeat messages, and makes the link's macros maintain it. Returns the tables

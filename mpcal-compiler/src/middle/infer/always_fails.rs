@@ -6,10 +6,10 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use super::Types;
 use super::naming::payload_of;
 use super::signature::instantiate;
 use super::solve::{Solver, Term};
-use super::Types;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators::{Op, Operator};
 use crate::base::source::Span;

@@ -5,12 +5,12 @@
 
 use std::collections::BTreeMap;
 
+use super::Types;
 use super::collections::{is_empty, unfold};
 use super::dispatch::named_tag;
 use super::placeholders;
 use super::signature::parse_type;
 use super::solve::{Solver, Term, TypeId};
-use super::Types;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::edition::Edition;
 use crate::base::operators::Op;

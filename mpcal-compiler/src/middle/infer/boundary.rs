@@ -1,7 +1,7 @@
 //! The constraints of edition 2 on the values that enter a model: constants, process ids and requests.
 
 use super::dispatch::Dispatch;
-use super::generate::{call_parameters, Generator};
+use super::generate::{Generator, call_parameters};
 use super::solve::TypeId;
 use super::{graph, placeholders};
 use crate::ir::normal::Step;

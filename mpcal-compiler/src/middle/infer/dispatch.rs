@@ -12,7 +12,7 @@ use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, Body, End, Jump, Normal, Step};
 use crate::ir::production;
 use crate::ir::resolved::{Expr, ExprKind, Model};
-use crate::ir::types::{Tag, MAX_DEPTH};
+use crate::ir::types::{MAX_DEPTH, Tag};
 
 /// The number of nested operator calls through which a condition is followed.
 const MAX_CALL_DEPTH: usize = 3;

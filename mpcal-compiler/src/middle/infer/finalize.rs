@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use super::generate::{Generator, RecordLiteral, RefTypeVars};
 use super::kinds::KindMap;
 use super::naming::{
-    enum_in, kind_enum, optional_name, payload_enum, singular, NameCandidates, MAX_NAMES,
+    MAX_NAMES, NameCandidates, enum_in, kind_enum, optional_name, payload_enum, singular,
 };
 use super::solve::{Term, TypeId};
 use super::{MappingUse, OperatorType, RefType, Types};
@@ -16,7 +16,7 @@ use crate::ir::resolved::{
     ConstantId, ExprId, ExprKind, MappingMacroId, OperatorId, VariableId, VariableKind,
 };
 use crate::ir::standard::Kind;
-use crate::ir::types::{KindEnum, Record, Shape, Tag, TagEnum, Type, MAX_TUPLE};
+use crate::ir::types::{KindEnum, MAX_TUPLE, Record, Shape, Tag, TagEnum, Type};
 
 impl Generator<'_> {
     /// Converts all type variables to their final types.

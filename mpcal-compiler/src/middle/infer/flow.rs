@@ -1,6 +1,6 @@
 //! The solver's operations on pairs of types: subtyping (`flow_into`), unification, widening and comparison.
 
-use super::solve::{RecordRow, Solver, Term, TypeId, MAX_DEPTH};
+use super::solve::{MAX_DEPTH, RecordRow, Solver, Term, TypeId};
 use super::tags::TagRow;
 
 /// The limit on the number of type variables. Once the solver has more, `copy` returns the dynamic type instead of a

@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::generate::RecordLiteral;
 use super::solve::{Solver, TypeId};
 use crate::base::symbol::Symbol;
-use crate::ir::types::{Tag, MAX_TUPLE};
+use crate::ir::types::{MAX_TUPLE, Tag};
 
 /// The types of the values that enter a model from outside.
 #[derive(Default)]

@@ -9,14 +9,14 @@ use std::cell::LazyCell;
 
 use super::boundary::picked_names;
 use super::dispatch::Dispatch;
-use super::{infer, Types};
+use super::{Types, infer};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::edition::Edition;
 use crate::ir::normal::Normal;
 use crate::ir::requests::RequestSets;
 use crate::ir::resolved::{Model, Standard};
 use crate::ir::standard::Kind;
-use crate::ir::types::{Tag, Type, MAX_DEPTH};
+use crate::ir::types::{MAX_DEPTH, Tag, Type};
 
 /// Warns of each `Requests` or `Call` whose type in `types` lacks values that the model handles.
 pub(crate) fn warn_narrowed_requests(

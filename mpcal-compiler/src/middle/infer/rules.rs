@@ -190,7 +190,7 @@ impl Solver {
                     Term::Dynamic | Term::Kinds(_) => self.term(Term::Dynamic),
                     // No other type has a domain.
                     Term::Bool | Term::Int | Term::Opaque(_) | Term::Tags(_) | Term::Set(_) => {
-                        return true
+                        return true;
                     }
                     Term::Operator(..) | Term::Link(_) => return true,
                 };

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
-use super::{root_expressions, Types};
+use super::{Types, root_expressions};
 use crate::base::fresh_name::fresh_name;
 use crate::base::source::{Source, Sources, Span};
 use crate::base::symbol::Symbol;

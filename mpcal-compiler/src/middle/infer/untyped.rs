@@ -315,7 +315,7 @@ impl<'m> ConflictCollector<'m> {
                         to
                     }
                     FlowTarget::Field(..) | FlowTarget::Parameter(_) | FlowTarget::Result(_) => {
-                        return
+                        return;
                     }
                 };
                 self.found.entry(to).or_default().push(e);

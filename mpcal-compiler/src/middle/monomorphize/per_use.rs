@@ -15,7 +15,7 @@ use crate::ir::normal::Normal;
 use crate::ir::resolved::dependencies::referenced_operators;
 use crate::ir::resolved::{Definition, Expr, ExprKind, Model, OperatorId};
 use crate::ir::types::Type;
-use crate::middle::infer::{infer, is_empty, Types};
+use crate::middle::infer::{Types, infer, is_empty};
 
 /// The maximum number of copies of one operator below one outermost use. Without a limit, a chain of operators that
 /// each call the next one twice would need exponentially many.

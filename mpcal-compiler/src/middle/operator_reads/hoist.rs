@@ -6,13 +6,13 @@
 use std::collections::{HashMap, HashSet};
 use std::mem::take;
 
+use super::Selection;
 use super::inline::inline;
 use super::parameters::{Obstacle, Route, Routes};
-use super::Selection;
 use crate::base::diagnostic::Diagnostic;
 use crate::base::source::Span;
-use crate::ir::alpha_rename::free::{bound_by, free_names, FreeName};
 use crate::ir::alpha_rename::AlphaRenamer;
+use crate::ir::alpha_rename::free::{FreeName, bound_by, free_names};
 use crate::ir::normal::{Block, Step};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, OperatorId, VariableId, VariableKind};
 
@@ -285,7 +285,9 @@ impl<'a> Hoister<'a> {
         let (because, help) = match (refusal, self.routes.obstacle(global)) {
             (Refusal::NoRoute, None) => (
                 format!("no `ref` parameter here is given `{name}`"),
-                format!("add a parameter `ref {name}` to the archetype or procedure, and pass the variable"),
+                format!(
+                    "add a parameter `ref {name}` to the archetype or procedure, and pass the variable"
+                ),
             ),
             (Refusal::NoRoute, Some(Obstacle::Mapped(mapping))) => (
                 format!("`{name}` is mapped via `{mapping}`, which the operator would bypass"),

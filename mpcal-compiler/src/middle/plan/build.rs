@@ -163,11 +163,7 @@ impl Planner<'_> {
     }
 
     pub(super) fn not_if(&self, is_negated: bool, e: Expr) -> Expr {
-        if is_negated {
-            self.not(&e)
-        } else {
-            e
-        }
+        if is_negated { self.not(&e) } else { e }
     }
 
     pub(super) fn and(&self, operands: Vec<Expr>) -> Expr {

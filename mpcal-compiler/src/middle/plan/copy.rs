@@ -5,11 +5,11 @@
 
 use std::collections::HashSet;
 
-use super::terms::{as_loop_mut, is_name, is_path};
 use super::Planner;
+use super::terms::{as_loop_mut, is_name, is_path};
 use crate::base::fresh_name::fresh_name;
 use crate::base::symbol::Symbol;
-use crate::ir::alpha_rename::free::{free_names, FreeName};
+use crate::ir::alpha_rename::free::{FreeName, free_names};
 use crate::ir::resolved::{BoundId, Expr, ExprKind};
 
 /// The names in scope during a copy.

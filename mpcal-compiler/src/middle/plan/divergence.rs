@@ -16,7 +16,7 @@ use crate::ir::evaluation::SetLoop;
 use crate::ir::normal::{End, Step};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition, OperatorId};
 use crate::ir::types::Type;
-use crate::middle::strictness::{self, code_of, Strictness};
+use crate::middle::strictness::{self, Strictness, code_of};
 use crate::syntax::ast::Quantifier;
 
 impl Planner<'_> {
@@ -125,11 +125,7 @@ impl Planner<'_> {
                 // A recursion or a community operator may evaluate its arguments at the call.
                 let callee = &self.written.model.operators[id.index()];
                 let is_eager = self.endless.contains(id) || self.is_built_in(callee.body.span);
-                if is_eager {
-                    &[]
-                } else {
-                    &callee.parameters
-                }
+                if is_eager { &[] } else { &callee.parameters }
             }
             _ => &[],
         };

@@ -5,7 +5,7 @@
 
 use super::orders::Order;
 use super::terms::{
-    as_filter, as_simple_loop, builtin, conjuncts, is_name, is_same, mentions, Ranking,
+    Ranking, as_filter, as_simple_loop, builtin, conjuncts, is_name, is_same, mentions,
 };
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
@@ -93,10 +93,13 @@ impl Planner<'_> {
                 (
                     Some((
                         Op::Difference,
-                        [all, Expr {
-                            kind: ExprKind::Set(items),
-                            ..
-                        }],
+                        [
+                            all,
+                            Expr {
+                                kind: ExprKind::Set(items),
+                                ..
+                            },
+                        ],
                     )),
                     _,
                 ) if matches!(&items[..], [only] if is_name(only, x)) => {

@@ -17,7 +17,7 @@ mod roots;
 use self::query::Query;
 use self::roots::Roots;
 use super::sets::is_composite;
-use super::terms::{as_filter, as_loop_mut, as_simple_loop, builtin, node_count, Ranking};
+use super::terms::{Ranking, as_filter, as_loop_mut, as_simple_loop, builtin, node_count};
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
 use crate::ir::normal::Normal;

@@ -9,10 +9,10 @@
 
 use std::cmp::Ordering;
 
+use super::Planner;
 use super::terms::{
     builtin, children, is_name, is_same, is_same_under, mentions, mirrored, node_count,
 };
-use super::Planner;
 use crate::base::operators::Op;
 use crate::ir::resolved::{BoundId, Expr, ExprKind};
 

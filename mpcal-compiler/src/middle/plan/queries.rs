@@ -1,13 +1,13 @@
 //! Quantifiers, `CHOOSE`, filters and sizes of symbolic sets, as loops over their operands (loop fusion).
 
+use super::Planner;
 use super::build::set_of;
 use super::inline::{Demand, MAX_CALL_DEPTH};
 use super::membership::Mismatch;
 use super::sets::{is_composite, is_primitive};
 use super::terms::{
-    as_filter, as_image, builtin, children, conjuncts, mentions, node_count, Ranking,
+    Ranking, as_filter, as_image, builtin, children, conjuncts, mentions, node_count,
 };
-use super::Planner;
 use crate::base::operators::Op;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition};
 use crate::ir::types::Type;

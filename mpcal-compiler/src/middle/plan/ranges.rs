@@ -14,7 +14,7 @@ use super::terms::{
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition};
-use crate::ir::types::{Type, MAX_TUPLE};
+use crate::ir::types::{MAX_TUPLE, Type};
 
 /// A comparison of a component with a value that does not depend on the element.
 struct Limit<'e> {

@@ -6,7 +6,7 @@ use super::inline::is_infinite;
 use super::terms::{as_filter, as_loop_mut, builtin, children, is_path};
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
-use crate::ir::alpha_rename::free::{free_names, FreeName};
+use crate::ir::alpha_rename::free::{FreeName, free_names};
 use crate::ir::production::constants_of;
 use crate::ir::resolved::{Expr, ExprKind, LetDefinition};
 use crate::ir::types::Type;

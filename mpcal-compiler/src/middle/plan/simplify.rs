@@ -112,11 +112,13 @@ impl Planner<'_> {
     /// Rewrites a tuple pattern as one name, and a quantifier of several names as nested quantifiers.
     fn with_single_names(&self, e: &Expr) -> Option<Expr> {
         let (bindings, body) = as_loop(e).filter(|_| as_simple_loop(e).is_none())?;
-        if let [Binding {
-            names,
-            tuple: true,
-            set,
-        }] = bindings
+        if let [
+            Binding {
+                names,
+                tuple: true,
+                set,
+            },
+        ] = bindings
         {
             let whole = self.declare("tuple", self.element_type(set)?);
             let items = self

@@ -4,9 +4,9 @@ use std::collections::HashSet;
 
 use super::inline::{Demand, Use};
 use super::terms::{builtin, node_count};
-use super::{Planner, INLINING_BUDGET};
+use super::{INLINING_BUDGET, Planner};
 use crate::base::operators::Op;
-use crate::ir::alpha_rename::free::{free_names, FreeName};
+use crate::ir::alpha_rename::free::{FreeName, free_names};
 use crate::ir::normal::{Body, End, Step};
 use crate::ir::resolved::{BoundId, Expr};
 use crate::middle::infer::MappingUse;

@@ -2,7 +2,7 @@
 
 use super::Intrinsic;
 use crate::base::operators::Op;
-use crate::ir::alpha_rename::free::{bound_by, FreeName};
+use crate::ir::alpha_rename::free::{FreeName, bound_by};
 use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind};
 
 pub(crate) use crate::ir::patterns::{

@@ -1,8 +1,8 @@
 //! Uses of functions and families of sets that are too large to build.
 
-use super::inline::{is_infinite, Demand, MAX_CALL_DEPTH};
-use super::terms::builtin;
 use super::Planner;
+use super::inline::{Demand, MAX_CALL_DEPTH, is_infinite};
+use super::terms::builtin;
 use crate::base::operators::Op;
 use crate::ir::resolved::{Expr, ExprKind};
 

@@ -49,10 +49,12 @@ fn choice_of_fold(model: &Model, id: OperatorId) -> Option<ExprId> {
         _ => body,
     };
     let is_recursion = |e: &Expr| matches!(e.kind, ExprKind::Call(callee, _) if callee == id);
-    let [Expr {
-        kind: ExprKind::Call(_, arguments),
-        ..
-    }] = find(body, &is_recursion)[..]
+    let [
+        Expr {
+            kind: ExprKind::Call(_, arguments),
+            ..
+        },
+    ] = find(body, &is_recursion)[..]
     else {
         return None;
     };

@@ -15,8 +15,8 @@ use std::collections::{HashMap, HashSet};
 
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::ir::alpha_rename::free::FreeName;
 use crate::ir::alpha_rename::AlphaRenamer;
+use crate::ir::alpha_rename::free::FreeName;
 use crate::ir::normal::{Block, End, MappingBody, Normal, Step};
 use crate::ir::resolved::dependencies::referenced_operators;
 use crate::ir::resolved::referents::Referents;

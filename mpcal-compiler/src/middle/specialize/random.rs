@@ -14,8 +14,8 @@
 
 use crate::base::operators::Op;
 use crate::base::source::Span;
-use crate::ir::alpha_rename::free::bound_by;
 use crate::ir::alpha_rename::AlphaRenamer;
+use crate::ir::alpha_rename::free::bound_by;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{Binding, Expr, ExprKind, Model};
 

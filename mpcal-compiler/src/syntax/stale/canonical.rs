@@ -409,7 +409,7 @@ impl<'s> Spelling<'s> {
     pub(super) fn effects(&self, e: &Expr) -> Vec<Effect> {
         match &e.kind {
             ExprKind::Junction(true, items) => {
-                return items.iter().flat_map(|item| self.effects(item)).collect()
+                return items.iter().flat_map(|item| self.effects(item)).collect();
             }
             ExprKind::Junction(false, items) => {
                 return vec![Effect::Branch(
@@ -425,11 +425,13 @@ impl<'s> Spelling<'s> {
                 );
             }
             ExprKind::Quantified(Quantifier::Exists, bindings, body) => {
-                if let [Binding {
-                    names,
-                    set: Some(set),
-                    tuple: false,
-                }] = &bindings[..]
+                if let [
+                    Binding {
+                        names,
+                        set: Some(set),
+                        tuple: false,
+                    },
+                ] = &bindings[..]
                 {
                     if let [name] = &names[..] {
                         return vec![self.with(&name.text, "\\in", set, self.effects(body))];
@@ -444,10 +446,10 @@ impl<'s> Spelling<'s> {
             },
             ExprKind::Infix("=", left, right) => match (&left.kind, &right.kind) {
                 (ExprKind::Postfix("'", variable), _) => {
-                    return self.assign(&self.text(variable), &[], right)
+                    return self.assign(&self.text(variable), &[], right);
                 }
                 (_, ExprKind::String(label)) if self.text(left) == "pc" => {
-                    return vec![self.at(label)]
+                    return vec![self.at(label)];
                 }
                 _ => {}
             },

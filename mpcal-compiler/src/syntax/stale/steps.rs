@@ -1,6 +1,6 @@
 //! The division of an algorithm into its steps, each in the [canonical form](super::canonical) of its translation.
 
-use super::canonical::{Effect, Spelling, EITHER};
+use super::canonical::{EITHER, Effect, Spelling};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{

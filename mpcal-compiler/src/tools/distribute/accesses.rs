@@ -4,9 +4,9 @@
 //! as written, so that later passes can edit the author's text.
 
 use super::addresses::{self, Selector};
-use super::algorithm::{all_statements, code, contains, initializer, single_id, Algorithm};
+use super::algorithm::{Algorithm, all_statements, code, contains, initializer, single_id};
 use super::node::{Meaning, Node, Place, Resolver, Scope, Segment};
-use super::updates::{effects, updated_variable, Collection, Effect};
+use super::updates::{Collection, Effect, effects, updated_variable};
 use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;

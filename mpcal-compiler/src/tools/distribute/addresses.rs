@@ -28,10 +28,12 @@ impl Selector {
         match &selection.kind {
             ExprKind::Field(value, name) => Some((Self::Field(name.text), value)),
             ExprKind::Index(value, indices) => match indices[..] {
-                [Expr {
-                    kind: ExprKind::Number(at),
-                    ..
-                }] => Some((Self::Position(usize::try_from(at).ok()?), value)),
+                [
+                    Expr {
+                        kind: ExprKind::Number(at),
+                        ..
+                    },
+                ] => Some((Self::Position(usize::try_from(at).ok()?), value)),
                 _ => None,
             },
             _ => None,

@@ -5,7 +5,7 @@
 
 use std::collections::HashSet;
 
-use super::algorithm::{all_statements, code, Algorithm, FreshNames};
+use super::algorithm::{Algorithm, FreshNames, all_statements, code};
 use super::declarations::{line_break_before_code, with_comments};
 use super::edits::{Edits, Text};
 use super::roles::{Address, Role, Roles};

@@ -1,7 +1,7 @@
 //! The declarations that the rewritten statements need: imports, links, buffers, budgets and macros.
 
-use super::algorithm::{as_definition, initializer, Algorithm, FreshNames};
-use super::edits::{text, Edits, Text};
+use super::algorithm::{Algorithm, FreshNames, as_definition, initializer};
+use super::edits::{Edits, Text, text};
 use super::receives::Receive;
 use super::roles::{Address, Link, Role, Roles};
 use super::updates::Collection;
@@ -10,7 +10,7 @@ use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{Expr, Unit, Variable};
 use crate::syntax::lex::TokenKind;
-use crate::syntax::region::{find_region, TLA};
+use crate::syntax::region::{TLA, find_region};
 
 /// Returns the file with the declarations added, and with its properties reading each link's variable as it was.
 pub(super) fn add(

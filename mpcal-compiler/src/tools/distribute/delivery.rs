@@ -4,8 +4,8 @@
 //! therefore gets an alternative that receives one message and returns to the same label.
 
 use super::accesses::{Body, Read, Statement};
-use super::algorithm::{all_statements, Algorithm, FreshNames};
-use super::edits::{text, Edits, Text};
+use super::algorithm::{Algorithm, FreshNames, all_statements};
+use super::edits::{Edits, Text, text};
 use super::node::{Dependence, Segment};
 use super::receives::{self, Receive};
 use super::roles::{Address, Link, Roles};
@@ -147,9 +147,11 @@ impl<'a> Delivery<'_, 'a> {
 
         // The loop's condition belongs both to its first iteration and to the statements after it.
         let mut body = &first.children[..];
-        if let [Statement {
-            syntax, children, ..
-        }] = body
+        if let [
+            Statement {
+                syntax, children, ..
+            },
+        ] = body
         {
             if matches!(syntax.kind, StmtKind::Block(_))
                 && syntax.label.is_none()

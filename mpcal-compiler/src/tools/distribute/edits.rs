@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use super::algorithm::{code, contains, Algorithm};
-use crate::base::source::{expand_tabs, Span};
+use super::algorithm::{Algorithm, code, contains};
+use crate::base::source::{Span, expand_tabs};
 use crate::syntax::ast::{Stmt, StmtKind};
 use crate::syntax::label::inner;
 use crate::syntax::lex::TokenKind;

@@ -6,10 +6,10 @@
 use std::mem::discriminant;
 
 use super::algorithm::{
-    all_statements, as_definition, contains, initializer, Algorithm, FreshNames,
+    Algorithm, FreshNames, all_statements, as_definition, contains, initializer,
 };
 use super::declarations::with_comments;
-use super::edits::{text, Edits, Text};
+use super::edits::{Edits, Text, text};
 use super::node::{Meaning, Node, Place, Resolver, Segment};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
@@ -130,10 +130,10 @@ pub(super) fn bound_names(expr: &Expr) -> Vec<Symbol> {
                         .iter()
                         .filter_map(as_definition)
                         .map(|it| it.name.text),
-                )
+                );
             }
             ExprKind::Lambda(parameters, _) => {
-                return names.extend(parameters.iter().map(|it| it.text))
+                return names.extend(parameters.iter().map(|it| it.text));
             }
             _ => return,
         };

@@ -5,11 +5,11 @@
 //! stored with their processes.
 
 use super::accesses::Body;
-use super::algorithm::{code, contains, initializer, Algorithm};
+use super::algorithm::{Algorithm, code, contains, initializer};
 use super::declarations::{with_comments, with_separator, without_separator};
-use super::edits::{text, Edits, Text};
+use super::edits::{Edits, Text, text};
 use super::node::{Resolver, Scope};
-use super::ownership::{accesses, Access};
+use super::ownership::{Access, accesses};
 use super::roles::{Link, Role, Roles};
 use crate::base::source::Span;
 use crate::syntax::ast::{Expr, ExprKind, Initial, Process, Variable};

@@ -1,15 +1,15 @@
 //! The edits outside the algorithm: the module's name, its `EXTENDS`, and the definitions of a wrapper such as `MC.tla`.
 
 use super::accesses::children;
-use super::algorithm::{initializer, Algorithm, FreshNames};
+use super::algorithm::{Algorithm, FreshNames, initializer};
 use super::edits::{Edits, Text};
 use super::node::{Node, Resolver, Scope};
 use crate::base::diagnostic::Diagnostics;
 use crate::base::source::{Source, Span};
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{Expr, ExprKind, Module, Unit};
-use crate::syntax::lex::{skip_trivia, Token, TokenKind};
-use crate::syntax::region::{find_region, replace_region, TLA};
+use crate::syntax::lex::{Token, TokenKind, skip_trivia};
+use crate::syntax::region::{TLA, find_region, replace_region};
 use crate::syntax::{parse_module, tokens_of};
 use crate::tools::convert::{converted, with_markers};
 

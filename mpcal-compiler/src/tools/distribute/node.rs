@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use super::algorithm::{
-    all_statements, as_definition, code, initializer, is_parenthesized, single_id, Algorithm,
+    Algorithm, all_statements, as_definition, code, initializer, is_parenthesized, single_id,
 };
 use crate::base::operators::{self, Op};
 use crate::base::source::Span;

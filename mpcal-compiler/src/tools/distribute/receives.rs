@@ -6,7 +6,7 @@
 use std::collections::HashSet;
 
 use super::accesses::{Body, Read, ReadKind, Statement};
-use super::algorithm::{all_statements, Algorithm};
+use super::algorithm::{Algorithm, all_statements};
 use super::node::{Place, Resolver};
 use super::roles::{Address, Link};
 use super::updates::{Change, Collection, Effect};

@@ -5,11 +5,11 @@
 
 use std::fmt::Write;
 
+use super::Modules;
 use super::receives::Receive;
 use super::roles::{Address, Link, Roles};
 use super::updates::Collection;
 use super::views::Views;
-use super::Modules;
 use crate::base::fresh_name::capitalized;
 use crate::base::symbol::Symbol;
 use crate::front::configuration::{Configuration, Override};

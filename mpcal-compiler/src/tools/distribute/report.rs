@@ -1,7 +1,7 @@
 //! The report of a conversion: the fate of each variable, and each expression that no node can evaluate.
 
 use super::accesses::Body;
-use super::algorithm::{initializer, Algorithm};
+use super::algorithm::{Algorithm, initializer};
 use super::ownership::Access;
 use super::receives::Receive;
 use super::roles::{Cause, Obstacle, Role, Roles};

@@ -3,10 +3,10 @@
 use std::collections::HashSet;
 
 use super::accesses::{Body, ReadKind};
-use super::addresses::{removes_own, Selector};
-use super::algorithm::{single_id, Algorithm, FreshNames};
+use super::addresses::{Selector, removes_own};
+use super::algorithm::{Algorithm, FreshNames, single_id};
 use super::node::Dependence;
-use super::ownership::{accesses, remote, sole_process, Access, AccessKind, Entries};
+use super::ownership::{Access, AccessKind, Entries, accesses, remote, sole_process};
 use super::receives::{self, Receive};
 use super::sends::Sends;
 use super::shape::Shape;

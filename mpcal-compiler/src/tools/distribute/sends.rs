@@ -3,7 +3,7 @@
 use super::accesses::Update;
 use super::addresses::Selector;
 use super::algorithm::FreshNames;
-use super::edits::{text, Text};
+use super::edits::{Text, text};
 use super::inline::{Context, Inline};
 use super::node::{Meaning, Node, Resolver, Segment};
 use super::roles::{Address, Link};
@@ -68,7 +68,7 @@ impl<'a> Sends<'_, 'a> {
         let context = self.context;
         let send = match (&effect.change, &self.link.address) {
             (Change::Add(_, message), _) if !effect.loops.is_empty() => {
-                return self.broadcast(effect, message)
+                return self.broadcast(effect, message);
             }
             (Change::Add(_, message), _) => {
                 text![
@@ -299,11 +299,13 @@ fn addressed_messages<'a>(
     let ExprKind::Map(message, bindings) = &set.expr.kind else {
         return None;
     };
-    let [binding @ Binding {
-        names,
-        tuple: false,
-        set: Some(_),
-    }] = &bindings[..]
+    let [
+        binding @ Binding {
+            names,
+            tuple: false,
+            set: Some(_),
+        },
+    ] = &bindings[..]
     else {
         return None;
     };

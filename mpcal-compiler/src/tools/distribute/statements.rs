@@ -5,12 +5,12 @@
 
 use std::collections::HashMap;
 
-use super::accesses::{conjuncts, Body, Read, ReadKind, Statement, Update};
-use super::algorithm::{contains, Algorithm, FreshNames};
-use super::edits::{text, Edits, Text};
-use super::inline::{bound_names, removed_bindings, Context, Inline};
+use super::accesses::{Body, Read, ReadKind, Statement, Update, conjuncts};
+use super::algorithm::{Algorithm, FreshNames, contains};
+use super::edits::{Edits, Text, text};
+use super::inline::{Context, Inline, bound_names, removed_bindings};
 use super::node::{Coordinate, Place, Resolver, Scope, Segment};
-use super::receives::{self, is_guard, is_head, Receive};
+use super::receives::{self, Receive, is_guard, is_head};
 use super::roles::{Address, Link, Role, Roles};
 use super::sends::Sends;
 use super::updates::{Change, Collection, Effect};

@@ -299,11 +299,13 @@ impl<'a> Decomposition<'a> {
         test: &Node<'a>,
         op: Op,
     ) -> Option<(Symbol, Node<'a>)> {
-        let [Binding {
-            names,
-            tuple: false,
-            ..
-        }] = bindings
+        let [
+            Binding {
+                names,
+                tuple: false,
+                ..
+            },
+        ] = bindings
         else {
             return None;
         };

@@ -247,7 +247,9 @@ impl Views {
             } else {
                 "<<>>"
             };
-            return format!("(IF {owner} \\in DOMAIN {variable} THEN {variable}[{owner}]{subscripts} ELSE {empty})");
+            return format!(
+                "(IF {owner} \\in DOMAIN {variable} THEN {variable}[{owner}]{subscripts} ELSE {empty})"
+            );
         }
 
         let owner = self.names.bound(&["receiver", "owner"]);

@@ -5,8 +5,8 @@
 //!
 //! A *depth* is an indentation level of two spaces.
 
-use super::shift::{self, width};
 use super::WIDTH;
+use super::shift::{self, width};
 use crate::base::source::{Source, Span};
 use crate::syntax::lex::{LexerOutput, Token, TokenKind};
 

@@ -1,7 +1,7 @@
 //! The formatter's layout rules for statements.
 
-use super::printer::{Gap, Printer};
 use super::WIDTH;
+use super::printer::{Gap, Printer};
 use crate::syntax::ast::{AssignmentTarget, Expr, PathSegment, Stmt, StmtKind, WithBinding};
 
 impl Printer<'_> {

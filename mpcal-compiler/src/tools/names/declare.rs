@@ -6,10 +6,10 @@ use super::{Declaration, DeclarationId, Kind, Names};
 use crate::base::diagnostic::Diagnostics;
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
-use crate::front::imports::{library_of, Libraries};
+use crate::front::imports::{Libraries, library_of};
 use crate::syntax::ast::{
-    is_standard_statement, Binding, Block, Definition, Expr, ExprKind, Initial, Module, Name,
-    Parameter, Process, ProcessKind, Stmt, StmtKind, Unit, Variable,
+    Binding, Block, Definition, Expr, ExprKind, Initial, Module, Name, Parameter, Process,
+    ProcessKind, Stmt, StmtKind, Unit, Variable, is_standard_statement,
 };
 use crate::syntax::expand::children;
 use crate::syntax::parse_block;

@@ -4,7 +4,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::{contains, DeclarationId, Kind, Meaning, Mention, NameCategory, Names};
+use super::{DeclarationId, Kind, Meaning, Mention, NameCategory, Names, contains};
 use crate::base::operators::{self, Op};
 use crate::base::source::{Source, Sources, Span};
 use crate::syntax::lex::{Token, TokenKind};

@@ -4,7 +4,7 @@
 //! Comparing those slots is much cheaper than a lookup in the arm's memo table.
 
 use super::Site;
-use crate::machine::{Eval, Layout, Machine, ReadSet, NOW};
+use crate::machine::{Eval, Layout, Machine, NOW, ReadSet};
 use crate::value::ValueId;
 
 /// The largest number of registers in a blocker.

@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::factor;
-use crate::machine::{Code, Eval, Machine, ReadSet, NEXT};
+use crate::machine::{Code, Eval, Machine, NEXT, ReadSet};
 use crate::value::ValueId;
 
 /// The number of subterms that count as one unit of [work](Machine::work). Most do not count their own.

@@ -4,7 +4,7 @@
 use fastrand::Rng;
 
 use crate::machine::{Eval, Machine};
-use crate::sampling::{combine, Guide};
+use crate::sampling::{Guide, combine};
 use crate::value::{Symbolic, ValueId};
 
 /// The share of a biased walk's large choices that try a boundary value first.

@@ -2,7 +2,7 @@
 
 use super::{Cursor, MAX_PENALIZED};
 use crate::machine::Machine;
-use crate::sampling::{combine, Bias, Choice, Guide, ACTOR_COUNT, SITE_COUNT};
+use crate::sampling::{ACTOR_COUNT, Bias, Choice, Guide, SITE_COUNT, combine};
 use crate::value::{Kind, ValueId};
 
 /// The number of items of a collection that a sketch has, with four bits for each.

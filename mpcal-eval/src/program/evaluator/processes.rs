@@ -2,8 +2,8 @@
 
 use mpcal_values::Value;
 
-use super::{export, Evaluator};
-use crate::machine::{Error, Machine, ReadSet, NEXT};
+use super::{Evaluator, export};
+use crate::machine::{Error, Machine, NEXT, ReadSet};
 use crate::value::Kind;
 
 const HAS_PROCESSES: &str = "the program was compiled from processes";

@@ -5,7 +5,7 @@
 
 use foldhash::HashMap;
 
-use super::{export, Evaluator};
+use super::{Evaluator, export};
 use crate::compile::accept;
 use crate::machine::{Error, Machine};
 use crate::sampling::{ArmRecord, ChoicePath, Request, Sample};

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::{Jump, Path, Walker};
 use crate::graph::{Binding, Form, NodeId, Part};
-use crate::reduction::reads::{first_key, Key, Read, Skeleton};
+use crate::reduction::reads::{Key, Read, Skeleton, first_key};
 use crate::spec::Builtin;
 
 /// The largest increment that counts as total. No search is deep enough for such steps to overflow a small integer.

@@ -6,8 +6,8 @@ use std::rc::Rc;
 use mpcal_eval::spec::{Binder, Builtin, Definition, Term, TermKind};
 
 use super::contract::Clauses;
-use crate::encode::scope::{Binding, Scope};
 use crate::encode::Encoder;
+use crate::encode::scope::{Binding, Scope};
 use crate::smt::Formula;
 use crate::symbolic::{Symbolic, Unsupported};
 use crate::terms::reachable;

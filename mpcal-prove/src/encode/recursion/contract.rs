@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use mpcal_eval::spec::{Definition, Spec, TermKind};
 
-use super::calls::{as_function, Callee};
+use super::calls::{Callee, as_function};
 use super::guess::Guess;
 use super::{Point, Recursion, Unfolding};
 use crate::encode::Encoder;

@@ -10,7 +10,7 @@ use mpcal_eval::spec::Location;
 
 use super::{Conjunct, Encoding, Obligation};
 use crate::encode::Path;
-use crate::engine::{schedule, Engine, Goal, Summary};
+use crate::engine::{Engine, Goal, Summary, schedule};
 use crate::problem::Property;
 use crate::smt::Formula;
 use crate::symbolic::{Symbolic, Unsupported};

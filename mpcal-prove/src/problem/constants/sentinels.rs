@@ -5,10 +5,10 @@
 use mpcal_eval::spec::{Builtin, DefinitionId, Spec, Term, TermKind};
 
 use super::{conflicts, is_call, visit_formulas};
+use crate::problem::Type;
 use crate::problem::inference::Inference;
 use crate::problem::sentinels::exclusion;
-use crate::problem::Type;
-use crate::terms::{conjuncts, reachable, MAX_EXPANSIONS};
+use crate::terms::{MAX_EXPANSIONS, conjuncts, reachable};
 
 /// Returns `true` if the assumptions only say what `constant` is not, and either exclude a whole type, or the constant
 /// stands in for values of different types. `Nil \notin Nat` alone thus leaves room for `Nil = -1`.

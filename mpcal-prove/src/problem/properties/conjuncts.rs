@@ -8,7 +8,7 @@ use mpcal_eval::spec::{Binder, Builtin, Definition, LocalId, Parameter, Term, Te
 use mpcal_values::Value;
 
 use super::is_liveness;
-use crate::terms::{apply, is_temporal, literal, reachable, MAX_EXPANSIONS};
+use crate::terms::{MAX_EXPANSIONS, apply, is_temporal, literal, reachable};
 
 /// The meaning of a conjunct's term.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -4,15 +4,15 @@ use std::rc::Rc;
 
 use foldhash::HashMap;
 
+use super::Premise;
 use super::circuit::{Circuit, GateId, Heads, Value};
 use super::estimate::Estimator;
 use super::matching::Source;
 use super::model::{Generation, Model};
 use super::rule::Rule;
-use super::Premise;
 use crate::smt::cardinality::CountedSet;
 use crate::smt::theory::Theory;
-use crate::smt::{clauses, Formula, Op};
+use crate::smt::{Formula, Op, clauses};
 
 /// The largest number of sets whose sizes are compared in one round.
 const MAX_SETS: usize = 10;

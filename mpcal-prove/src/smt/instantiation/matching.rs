@@ -10,7 +10,7 @@ use super::circuit::{Circuit, GateId, Value};
 use super::estimate::{Estimator, Novelty};
 use super::model::{Generation, Model};
 use super::rule::{Rule, Trigger};
-use super::{Premise, MAX_LIKELY};
+use super::{MAX_LIKELY, Premise};
 use crate::smt::Formula;
 
 /// The largest number of bindings that are tried for one rule in one round.

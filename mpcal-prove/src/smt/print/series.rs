@@ -2,7 +2,7 @@
 
 use foldhash::{HashMap, HashSet};
 
-use super::{sort_name, Printer, Script};
+use super::{Printer, Script, sort_name};
 use crate::smt::{Formula, Sort};
 
 /// The formulas that a solver has received. Each is asserted under a switch, which a query assumes if it needs it.

@@ -2,9 +2,9 @@
 
 use mpcal_eval::spec::Builtin as B;
 
-use super::{is_number, Builder, Class, Place, Values, EXISTENTIAL};
-use crate::suggest::expression::{numbering, Expression, Scope, State};
-use crate::suggest::vocabulary::{holes, Part, Sort, COMPLEX, SIMPLE};
+use super::{Builder, Class, EXISTENTIAL, Place, Values, is_number};
+use crate::suggest::expression::{Expression, Scope, State, numbering};
+use crate::suggest::vocabulary::{COMPLEX, Part, SIMPLE, Sort, holes};
 
 /// The largest number of counters among which sums are tried.
 const MAX_COUNTERS: usize = 8;

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::{bail, ensure, Result};
+use anyhow::{Result, bail, ensure};
 use mpcal_raft::{Config, Replica, StateMachine};
 use serde::{Deserialize, Serialize};
 use tokio::task::JoinSet;

@@ -7,7 +7,7 @@ use std::sync::Once;
 use serde::de::DeserializeOwned;
 
 use crate::base::warning::log_warning;
-use crate::value::{with_any_nesting, Schema, Value};
+use crate::value::{Schema, Value, with_any_nesting};
 
 /// Like [`super::decode`], at any depth.
 pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {

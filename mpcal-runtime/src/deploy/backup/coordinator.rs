@@ -9,8 +9,8 @@ use futures_util::future::try_join_all;
 use serde::de::DeserializeOwned;
 
 use super::manifest::{self, FileWriter, Manifest, StoredFile, StoredNode};
-use super::protocol::{Cut, Description, Failure, FileEntry, Request, Response, CHANNEL, MAX_HOLD};
-use super::{names_in, of_file, run_apart, Backup, Layout};
+use super::protocol::{CHANNEL, Cut, Description, Failure, FileEntry, MAX_HOLD, Request, Response};
+use super::{Backup, Layout, names_in, of_file, run_apart};
 use crate::deploy::error::{Error, Result};
 use crate::host::{self, Access, Address, Boxed, Warnings};
 use crate::resource::{Control, MailboxConfig};

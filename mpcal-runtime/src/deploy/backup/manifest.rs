@@ -8,10 +8,10 @@ use std::io::{self, Read, Write};
 use std::path::{Component, Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use xxhash_rust::xxh3::{xxh3_128, Xxh3};
+use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 use super::protocol::FileEntry;
-use super::{of_file, CHUNK_BYTES};
+use super::{CHUNK_BYTES, of_file};
 use crate::base::encoding::{decode, encode};
 use crate::deploy::error::{Error, Result};
 use crate::host::{self, Access, DiskFile};
@@ -87,7 +87,7 @@ impl Manifest {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 return Err(Error::new(
                     "it has no manifest, so it is incomplete or no backup",
-                ))
+                ));
             }
             read => read.map_err(of_file(&path))?,
         };

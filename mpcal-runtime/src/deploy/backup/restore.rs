@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use super::manifest::{self, FileWriter, StoredFile, StoredNode};
-use super::{names_in, of_file, run_apart, Backup, Layout};
-use crate::deploy::error::{list, Error, Result};
+use super::{Backup, Layout, names_in, of_file, run_apart};
+use crate::deploy::error::{Error, Result, list};
 use crate::deploy::node::NodeCore;
 use crate::deploy::{identity, membership};
 use crate::host::{self, Access, Boxed};

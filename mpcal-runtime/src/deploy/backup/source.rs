@@ -10,10 +10,10 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 use tracing::Instrument;
 
-use super::protocol::{Cut, Description, Failure, FileEntry, Request, Response, CHANNEL, MAX_HOLD};
-use super::{names_in, of_file, run_apart, CHUNK_BYTES};
+use super::protocol::{CHANNEL, Cut, Description, Failure, FileEntry, MAX_HOLD, Request, Response};
+use super::{CHUNK_BYTES, names_in, of_file, run_apart};
 use crate::deploy::error::{Error, Result};
-use crate::deploy::node::{addresses, NodeCore};
+use crate::deploy::node::{NodeCore, addresses};
 use crate::deploy::{identity, membership};
 use crate::host::{self, Access, Address};
 use crate::resource::Control;

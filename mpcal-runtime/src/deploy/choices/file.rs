@@ -94,7 +94,10 @@ fn check_entry(
         (None, _) => {
             let variable = |known: &&[String]| known[..known.len().min(2)].join(".");
             let variables: BTreeSet<_> = paths.iter().map(variable).collect();
-            format!("`{key}` is not a variable `x \\in S` that a node initializes; those are {}", list(variables))
+            format!(
+                "`{key}` is not a variable `x \\in S` that a node initializes; those are {}",
+                list(variables)
+            )
         }
     };
     Err(Fault {

@@ -11,18 +11,18 @@ use std::time::Duration;
 
 use serde::Deserialize;
 use serde_json::Value as Json;
-use toml::de::DeTable;
 use toml::Spanned;
+use toml::de::DeTable;
 use toml_writer::{ToTomlKey, ToTomlValue, TomlWrite, WriteTomlValue};
 
 use super::{AnyCluster, Cluster, LostData, NodeSpec, ResourceSettings, Settings};
 use crate::deploy::choices::Choices;
 use crate::deploy::definition::Definition;
-use crate::deploy::error::{list, Error, Result};
+use crate::deploy::error::{Error, Result, list};
 use crate::deploy::model::{AnyModel, Source};
 use crate::deploy::plan::{Fault, Site};
 use crate::deploy::wiring::Wiring;
-use crate::deploy::{json, Deployment};
+use crate::deploy::{Deployment, json};
 use crate::exec::node::config::{self, ConfigSource};
 use crate::host::{self, Address};
 use crate::value::opaque::readable;
@@ -425,8 +425,7 @@ pub(in crate::deploy) fn print(
     (model.constants)(Source::Printed(&mut constants), Some(&cluster.constants))?;
     let mut text = format!(
         "# A cluster of `{}`. All nodes read the same file.\n\nlost_data = \"stop\"\n\n[constants]\n{}",
-        model.name,
-        constants.0
+        model.name, constants.0
     );
     text += &initial_table(choices);
     text.extend(cluster.nodes.iter().map(node_table));

@@ -11,15 +11,15 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use super::lineage::{Finding, Loss, Sighting, NO_LOG};
+use super::lineage::{Finding, Loss, NO_LOG, Sighting};
 use super::protocol::{Credentials, Refusal, Statement};
 use super::table::Table;
-use super::verdict::{describe_loss, Verdict};
+use super::verdict::{Verdict, describe_loss};
 use super::volumes;
 use crate::base::encoding::{decode, encode};
 use crate::deploy::cluster::{LostData, NodeSpec};
 use crate::deploy::node::NodeCore;
-use crate::host::{self, log_warning, Admission, Boxed, Gate, PeerPosition};
+use crate::host::{self, Admission, Boxed, Gate, PeerPosition, log_warning};
 use crate::resource::MailboxConfig;
 
 /// The time for which a handshake waits for the call of a peer that this node cannot reach.

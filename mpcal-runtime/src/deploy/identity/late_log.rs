@@ -9,12 +9,12 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::{join, join_all};
 use futures_util::FutureExt;
+use futures_util::future::{join, join_all};
 
 use super::gatekeeper::Gatekeeper;
-use super::lineage::{Sighting, NO_LOG};
-use super::{enforce_failure, spawn, start_run, volumes, witnesses, FIRST_RETRY, MAX_RETRY};
+use super::lineage::{NO_LOG, Sighting};
+use super::{FIRST_RETRY, MAX_RETRY, enforce_failure, spawn, start_run, volumes, witnesses};
 use crate::deploy::cluster::LostData;
 use crate::deploy::error::{Error, Result};
 use crate::deploy::node::NodeCore;

@@ -6,8 +6,8 @@ use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 
-use super::lineage::{Lineage, Sighting, NO_LOG};
 use super::KnownLogs;
+use super::lineage::{Lineage, NO_LOG, Sighting};
 use crate::base::encoding::{decode, encode};
 use crate::deploy::error::Result;
 use crate::txn::cell::CellHeader;

@@ -9,8 +9,8 @@ use serde::de::{MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value as Json};
 
-use crate::value::opaque::{self, readable};
 use crate::value::Value;
+use crate::value::opaque::{self, readable};
 
 /// Returns `true` if `value` is an opaque value.
 pub(super) fn is_opaque(value: &Value) -> bool {

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value as Json};
 
 use super::{contents, write};
-use crate::deploy::error::{list, Error, Result};
+use crate::deploy::error::{Error, Result, list};
 use crate::value::opaque::readable;
 use crate::value::{Eval, Function, Schema, Value};
 

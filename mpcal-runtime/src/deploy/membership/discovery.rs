@@ -8,16 +8,16 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 
-use super::protocol::{Description, Request, Response};
 use super::CHANNEL;
+use super::protocol::{Description, Request, Response};
 use crate::base::identity::Identity;
+use crate::deploy::Deployment;
 use crate::deploy::cluster::{AnyCluster, Cluster, NodeSpec, Settings};
 use crate::deploy::definition::Definition;
-use crate::deploy::error::{list, Error, Result};
+use crate::deploy::error::{Error, Result, list};
 use crate::deploy::model::{AnyConstants, AnyModel, Source};
 use crate::deploy::plan::Plan;
 use crate::deploy::wiring::Wiring;
-use crate::deploy::Deployment;
 use crate::host::{self, Address, Warnings};
 use crate::resource::Control;
 use crate::value::{Data, Set, Value};

@@ -264,13 +264,17 @@ mod tests {
         };
 
         assert_eq!(terms(1, 2).check(&terms(1, 2)), Ok(()));
-        assert!(terms(1, 2)
-            .check(&terms(3, 2))
-            .unwrap_err()
-            .contains("constants"));
-        assert!(terms(1, 2)
-            .check(&terms(1, 10))
-            .unwrap_err()
-            .contains("`lock`"));
+        assert!(
+            terms(1, 2)
+                .check(&terms(3, 2))
+                .unwrap_err()
+                .contains("constants")
+        );
+        assert!(
+            terms(1, 2)
+                .check(&terms(1, 10))
+                .unwrap_err()
+                .contains("`lock`")
+        );
     }
 }

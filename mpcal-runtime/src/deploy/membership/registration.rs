@@ -15,7 +15,7 @@ use tokio::sync::watch;
 
 use super::disks::Disks;
 use super::protocol::{Continuity, Entry, Request, Response, Roster};
-use super::{Directory, CHANNEL};
+use super::{CHANNEL, Directory};
 use crate::deploy::cluster::NodeSpec;
 use crate::deploy::error::{Error, Result};
 use crate::host::{self, Boxed, Warnings};

@@ -7,14 +7,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
-use tokio::sync::{mpsc, Notify};
+use tokio::sync::{Notify, mpsc};
 
 use super::disks::Disks;
 use super::history::History;
 use super::protocol::{Continuity, Description, Entry, Request, Response, Roster, Terms};
-use super::{Directory, CHANNEL};
+use super::{CHANNEL, Directory};
 use crate::deploy::backup::take_restored_marker;
-use crate::deploy::error::{list, Error, Result};
+use crate::deploy::error::{Error, Result, list};
 use crate::deploy::node::NodeCore;
 use crate::host::{self, Address, Boxed, HandshakeStage};
 use crate::resource::{Control, MailboxConfig};

@@ -9,10 +9,10 @@ use std::future::pending;
 use std::io::{self, BufRead, Write};
 use std::time::Duration;
 
-use futures_util::future::{join_all, BoxFuture, LocalBoxFuture};
-use tokio::sync::mpsc::{channel, Receiver};
+use futures_util::future::{BoxFuture, LocalBoxFuture, join_all};
+use tokio::sync::mpsc::{Receiver, channel};
 
-use crate::deploy::error::{list, Error, Result};
+use crate::deploy::error::{Error, Result, list};
 use crate::deploy::json;
 use crate::deploy::wiring::{Console, Port};
 use crate::host::{self, Boxed};

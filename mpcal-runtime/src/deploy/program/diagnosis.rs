@@ -349,7 +349,10 @@ impl Display for Diagnosis {
             }
         }
         if self.is_healthy() {
-            writeln!(f, "\nNo fault found. If a request hangs, compare the processes' waits with the model.")?;
+            writeln!(
+                f,
+                "\nNo fault found. If a request hangs, compare the processes' waits with the model."
+            )?;
         }
         Ok(())
     }

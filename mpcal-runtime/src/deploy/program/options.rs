@@ -7,13 +7,13 @@ use std::sync::Arc;
 
 use super::arguments::parse_node;
 use super::http::HttpServer;
-use crate::deploy::cluster::{file, AnyCluster};
+use crate::deploy::Member;
+use crate::deploy::cluster::{AnyCluster, file};
 use crate::deploy::definition::Definition;
-use crate::deploy::error::{list, Error, Result};
+use crate::deploy::error::{Error, Result, list};
 use crate::deploy::node::NodeCore;
 use crate::deploy::running::Tasks;
 use crate::deploy::wiring::Console;
-use crate::deploy::Member;
 use crate::host::Address;
 use crate::value::{Data, Value};
 

@@ -218,11 +218,7 @@ fn identifier(name: &str, is_metric: bool) -> String {
         let is_valid = c.is_ascii_alphabetic()
             || (c.is_ascii_digit() && position > 0)
             || (c == ':' && is_metric);
-        if is_valid {
-            c
-        } else {
-            '_'
-        }
+        if is_valid { c } else { '_' }
     };
     name.char_indices().map(sanitize).collect()
 }

@@ -5,7 +5,7 @@ use std::fmt::Debug;
 use super::options::NodeOptions;
 use crate::deploy::cluster::{NodeSpec, Settings};
 use crate::deploy::definition::Definition;
-use crate::deploy::error::{list, Error, Result};
+use crate::deploy::error::{Error, Result, list};
 use crate::deploy::node::NodeCore;
 use crate::host::log_warning;
 use crate::resource::MailboxConfig;

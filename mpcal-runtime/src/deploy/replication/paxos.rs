@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::Membership;
-use crate::deploy::error::{list, BoxError, Error, Result};
+use crate::deploy::error::{BoxError, Error, Result, list};
 use crate::deploy::identity;
 use crate::deploy::node::{BindContext, NodeCore, Target};
 use crate::deploy::plan::Plan;

@@ -1,11 +1,11 @@
 //! The nodes of a cluster that run in one program, without the model's types.
 
-use std::future::{pending, ready, Future};
+use std::future::{Future, pending, ready};
 
-use futures_util::future::{join, join_all, try_join_all, BoxFuture};
+use futures_util::future::{BoxFuture, join, join_all, try_join_all};
 
-use super::signal::Relay;
 use super::Tasks;
+use super::signal::Relay;
 use crate::deploy::error::Result;
 use crate::exec::driver::Counters;
 use crate::exec::node::process;

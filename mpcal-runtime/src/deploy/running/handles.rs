@@ -1,11 +1,11 @@
 //! The typed handles of a started node and of a started cluster.
 
 use std::any::Any;
-use std::future::{ready, Future};
+use std::future::{Future, ready};
 use std::ops::Deref;
 
-use super::group::{join_nodes, Group};
 use super::Tasks;
+use super::group::{Group, join_nodes};
 use crate::deploy::cluster::Cluster;
 use crate::deploy::error::{Error, Result};
 use crate::deploy::node::{NodeHandle, ProcessHandle};

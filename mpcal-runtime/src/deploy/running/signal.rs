@@ -1,6 +1,6 @@
 //! The relay of a shutdown signal to a future that is compiled without the signal's type.
 
-use std::future::{poll_fn, Future};
+use std::future::{Future, poll_fn};
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
@@ -39,13 +39,15 @@ impl Relay {
         signal: impl Future<Output = ()>,
     ) -> T {
         let mut signal = pin!(signal);
-        poll_fn(|cx| loop {
-            let polled = running.as_mut().poll(cx);
-            let is_wanted = self.is_wanted.swap(false, Ordering::Relaxed);
-            if polled.is_ready() || !is_wanted || signal.as_mut().poll(cx).is_pending() {
-                return polled;
+        poll_fn(|cx| {
+            loop {
+                let polled = running.as_mut().poll(cx);
+                let is_wanted = self.is_wanted.swap(false, Ordering::Relaxed);
+                if polled.is_ready() || !is_wanted || signal.as_mut().poll(cx).is_pending() {
+                    return polled;
+                }
+                self.has_fired.store(true, Ordering::Relaxed);
             }
-            self.has_fired.store(true, Ordering::Relaxed);
         })
         .await
     }

@@ -1,17 +1,17 @@
 //! The default resources of `Requests` and `Replies`, and their ends on the console.
 
-use std::any::{type_name, TypeId};
+use std::any::{TypeId, type_name};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-use super::adapters::{adapt, AnyIndex};
+use super::adapters::{AnyIndex, adapt};
 use super::{Bindings, Erased, Mode, NodeWiring, Parameter, Start, Usage};
 use crate::deploy::error::{Error, Result};
-use crate::deploy::node::{NodeCore, CAPACITY};
+use crate::deploy::node::{CAPACITY, NodeCore};
 use crate::deploy::plan::Plan;
 use crate::host::Boxed;
-use crate::resource::{input, Backlog, Durable, InputSender, OutputReceiver};
+use crate::resource::{Backlog, Durable, InputSender, OutputReceiver, input};
 use crate::standard::{
     AcceptedSet, CheckedClient, CheckedSender, ClientHandle, PairingTable, RequestFilter,
 };

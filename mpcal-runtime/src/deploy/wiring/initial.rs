@@ -2,7 +2,7 @@
 
 use super::{Mode, NodeWiring, ProcessWiring, Start, Wiring};
 use crate::deploy::choices::{ChoiceId, Elements};
-use crate::deploy::error::{list, Error, Result};
+use crate::deploy::error::{Error, Result, list};
 use crate::deploy::plan::Claim;
 use crate::exec::initial::InitialChoice;
 use crate::value::{Data, Eval, EvalError, Set, Value};

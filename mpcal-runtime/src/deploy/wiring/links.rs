@@ -4,7 +4,7 @@ use super::adapters::adapt;
 use super::{Erased, Mode, NodeWiring, Parameter, Start, Usage};
 use crate::base::error::StepResult;
 use crate::deploy::error::Result;
-use crate::deploy::links::{is_match, LinkPlan};
+use crate::deploy::links::{LinkPlan, is_match};
 use crate::deploy::plan::{Claim, Plan};
 use crate::resource::{Delivery, Each, Mailboxes};
 use crate::standard::BatchSender;

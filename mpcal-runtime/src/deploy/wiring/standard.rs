@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use super::adapters::adapt;
 use super::{Erased, Parameter, Start, Usage};
+use crate::deploy::Task;
 use crate::deploy::aliasing::{Alias, Provider};
 use crate::deploy::error::{Error, Result};
 use crate::deploy::node::NodeCore;
 use crate::deploy::plan::Plan;
-use crate::deploy::Task;
 use crate::resource::Watcher;
 use crate::standard::{self, CallConfig, CallTable, NoCrash, Service};
 use crate::txn::mapping::MappingMacro;

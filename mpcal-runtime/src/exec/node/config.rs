@@ -31,11 +31,11 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use serde::de::DeserializeOwned;
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use toml::Spanned;
 
-use self::credentials::{read_secret, read_tls, AlsoAccept, TlsFiles};
+use self::credentials::{AlsoAccept, TlsFiles, read_secret, read_tls};
 use crate::base::identity::Identity;
 use crate::host::{Address, Listener};
 use crate::resource::{Delivery, MailboxConfig, Mailboxes, MailboxesBuilder, Message, Peers};

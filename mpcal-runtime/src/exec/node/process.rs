@@ -1,8 +1,8 @@
 //! Integration with the operating system's process management: termination signals and systemd readiness.
 
-use std::future::pending;
 #[cfg(unix)]
 use std::future::Future;
+use std::future::pending;
 
 use crate::host::Boxed;
 

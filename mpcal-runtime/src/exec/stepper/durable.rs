@@ -1,7 +1,7 @@
 //! Durable archetypes, whose steps log the changes of their label, local variables and procedure stack.
 
 use std::io;
-use std::panic::{catch_unwind, resume_unwind, AssertUnwindSafe};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
@@ -17,7 +17,7 @@ use crate::txn::section::Section;
 use crate::value::changes::{Change, Parts};
 use crate::value::check_nesting;
 use crate::value::delta::Delta;
-use crate::wal::{name_in_use, ChangeEmitter, Entry, LoggedResource, ResourceContent, Wal};
+use crate::wal::{ChangeEmitter, Entry, LoggedResource, ResourceContent, Wal, name_in_use};
 
 /// The durable store of an archetype's local state. It is a trait object, so that only durable archetypes compile it.
 pub(super) trait StateStore<A: Archetype>: Send + Sync {

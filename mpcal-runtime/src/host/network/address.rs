@@ -15,8 +15,8 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::dialer::{Dial, Dialer};
-use super::{channels, Listener, Stream};
-use crate::host::{sleep, with, Boxed};
+use super::{Listener, Stream, channels};
+use crate::host::{Boxed, sleep, with};
 
 /// The time that a connection attempt runs alone before the next address is tried as well.
 const ATTEMPT_DELAY: Duration = Duration::from_millis(100);
@@ -172,7 +172,7 @@ impl Address {
                 Ok(listener) => return Ok(listener),
                 // Another address would hide that a second process is running as the same node.
                 Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
-                    return Err(context(error))
+                    return Err(context(error));
                 }
                 Err(error) => failure = error,
             }

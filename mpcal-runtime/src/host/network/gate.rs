@@ -1,8 +1,8 @@
 //! The hook through which a generated node decides which peers may use the mailboxes on its port.
 
 use std::io;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use tokio::sync::Notify;
 

@@ -10,15 +10,15 @@
 
 use std::cell::Cell;
 use std::collections::VecDeque;
-use std::future::{poll_fn, Future};
-use std::panic::{resume_unwind, AssertUnwindSafe};
+use std::future::{Future, poll_fn};
+use std::panic::{AssertUnwindSafe, resume_unwind};
 use std::pin::Pin;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::{Arc, Weak};
 use std::task::{Context, Poll, Waker};
 
-use futures_util::task::{waker_ref, ArcWake, AtomicWaker};
 use futures_util::FutureExt;
+use futures_util::task::{ArcWake, AtomicWaker, waker_ref};
 use parking_lot::Mutex;
 use tokio::runtime::{self, Handle, RuntimeFlavor};
 use tokio::sync::oneshot;

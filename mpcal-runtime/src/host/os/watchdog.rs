@@ -3,8 +3,8 @@
 //! It checks the [permits to block](super::blocking) and the [run lists](super::handoff) every few milliseconds, and
 //! parks while neither is in use.
 
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::LazyLock;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, Thread};
 use std::time::Duration;
 

@@ -19,15 +19,15 @@
 //! no other responses. No other code uses the two channels, and repeating a read is harmless.
 
 use std::collections::BTreeMap;
-use std::panic::{catch_unwind, AssertUnwindSafe};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use tokio::sync::mpsc::{unbounded_channel, UnboundedSender};
+use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::task::AbortHandle;
 
 use super::channel::{InputSender, OutputReceiver};
-use crate::base::error::{panic_text, Abort, Error, StepResult};
+use crate::base::error::{Abort, Error, StepResult, panic_text};
 use crate::host;
 use crate::txn::cell::{Cell, CellHeader};
 use crate::txn::mapping::{Durability, MappingMacro};

@@ -19,14 +19,14 @@ use std::sync::Arc;
 use bytes::Bytes;
 use parking_lot::Mutex;
 
-pub(in crate::resource) use self::buffer::{message_in, new_buffer, NewBuffer};
 use self::buffer::{Buffer, StagedMessages};
+pub(in crate::resource) use self::buffer::{NewBuffer, message_in, new_buffer};
 use self::senders::SenderCounts;
 pub(in crate::resource) use self::typed::Queue;
 use super::waiters::Waiters;
 use crate::base::error::{Abort, StepResult};
 use crate::measure::Gauge;
-use crate::resource::net::mailbox::persistence::{self, MailboxStore, LOCAL_SENDER};
+use crate::resource::net::mailbox::persistence::{self, LOCAL_SENDER, MailboxStore};
 use crate::txn::cell::{Cell, CellHeader};
 use crate::txn::section::Section;
 use crate::txn::wait_list::{Availability, Awaits};

@@ -14,7 +14,7 @@
 
 use std::marker::PhantomData;
 
-use super::channel::{link, Input, Output};
+use super::channel::{Input, Output, link};
 use crate::base::error::{Error, StepResult};
 use crate::txn::mapping::{Durability, MappingMacro};
 use crate::txn::section::Section;

@@ -15,7 +15,7 @@ use crate::txn::cell::{Cell, CellHeader};
 use crate::txn::mapping::{MappingMacro, PlainVariable};
 use crate::txn::section::Section;
 use crate::txn::wait_list::{Awaits, WatchSet};
-use crate::value::{inspected, Data, Value};
+use crate::value::{Data, Value, inspected};
 
 /// An in-memory variable that archetypes share, with serializable access. Clones refer to the same variable.
 ///

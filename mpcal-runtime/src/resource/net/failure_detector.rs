@@ -30,7 +30,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use futures_util::future::{join, select, BoxFuture};
+use futures_util::future::{BoxFuture, join, select};
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, WriteHalf};
 use tokio::sync::Semaphore;
@@ -43,7 +43,7 @@ pub(crate) use self::exit::{WatchId, Watcher};
 pub use self::swim::SwimConfig;
 use super::peers::Peers;
 use crate::base::error::{Error, StepResult};
-use crate::host::{self, sleep, timeout, Address, Listener, Stream, Warnings};
+use crate::host::{self, Address, Listener, Stream, Warnings, sleep, timeout};
 use crate::resource::local::shared::Shared;
 use crate::txn::mapping::MappingMacro;
 use crate::txn::section::Section;

@@ -422,8 +422,9 @@ impl<K: Data, T: Data, V: Data> MappingMacro for Signed<K, T, V> {
         let Some(changed) = with_first_value(table, &self.own, &value) else {
             let signer = crate::value::abridged(&self.own);
             let topic = crate::value::abridged(topic);
-            let message =
-                format!("process {signer} has already signed a statement on topic {topic}: write each topic once");
+            let message = format!(
+                "process {signer} has already signed a statement on topic {topic}: write each topic once"
+            );
             return Err(Error::Resource(message).into());
         };
         *table = changed;

@@ -15,10 +15,10 @@ use tokio::sync::Notify;
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
+use super::ReplicatedConfig;
 use super::log::AcceptorLog;
 use super::protocol::{AcceptorState, Attempt, Member};
 use super::values::Values;
-use super::ReplicatedConfig;
 use crate::base::error::{Abort, Error, StepResult};
 use crate::host;
 use crate::resource::net::peers::Peers;

@@ -14,7 +14,7 @@ use crate::base::encoding::encode;
 use crate::txn::cell::CellHeader;
 use crate::value::Data;
 use crate::wal::{
-    ChangeEmitter, Entry, Layout, LoggedResource, ResourceContent, ResourceTypes, Wal, INTENTION,
+    ChangeEmitter, Entry, INTENTION, Layout, LoggedResource, ResourceContent, ResourceTypes, Wal,
 };
 
 /// Identifies a critical section's Paxos proposal, so that a node can find out after a crash whether the section

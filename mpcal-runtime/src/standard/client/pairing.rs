@@ -11,8 +11,8 @@ use crate::resource::{Durable, Shared};
 use crate::txn::cell::{Cell, CellHeader};
 use crate::txn::mapping::MappingMacro;
 use crate::txn::section::Section;
-use crate::value::pairing::{self, Rule, AMBIGUOUS, NO_KEY};
 use crate::value::Value;
+use crate::value::pairing::{self, AMBIGUOUS, NO_KEY, Rule};
 
 /// The pairing state of each process that uses a handle.
 #[derive(Default)]

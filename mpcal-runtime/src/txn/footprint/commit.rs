@@ -3,15 +3,15 @@
 //! The functions take the entries or headers of a footprint, and `touched`, the indices of the cells that the critical
 //! section accessed.
 
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use parking_lot::{ArcMutexGuard, MutexGuard, RawMutex};
 use smallvec::SmallVec;
 
 use super::ErasedCell;
-use crate::base::error::{catch_panic, Error, StepResult};
-use crate::txn::cell::{count_commit, CellHeader, Decision};
+use crate::base::error::{Error, StepResult, catch_panic};
+use crate::txn::cell::{CellHeader, Decision, count_commit};
 use crate::wal::{self, DeferredNotify, FlushBarrier, Wal};
 
 /// The guards of a critical section's commit locks, taken in ascending order of cell id.

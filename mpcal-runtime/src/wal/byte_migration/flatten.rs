@@ -10,10 +10,10 @@ use crate::value::changes::Change;
 use crate::value::delta::Delta;
 use crate::value::{Schema, Value};
 use crate::wal::content::ResourceContent;
+use crate::wal::entry::{ALL_ENTRIES, ENTRIES, Entry, FIELD, ITEMS, RECORD, SEVERAL, WHOLE};
 use crate::wal::entry::{
     bundle_parts, frame, is_nested, parse_delta, parse_intention, supersedes_earlier,
 };
-use crate::wal::entry::{Entry, ALL_ENTRIES, ENTRIES, FIELD, ITEMS, RECORD, SEVERAL, WHOLE};
 use crate::wal::schema::resolve::{entries, resolve};
 use crate::wal::schema::{payload_schema, replay};
 

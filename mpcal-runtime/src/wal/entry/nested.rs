@@ -7,7 +7,7 @@ use std::ops::Range;
 
 use serde::Serialize;
 
-use super::{bundle_parts, framed, parse_change, take_framed, Bundle, DeltaEncoder, EncodedParts};
+use super::{Bundle, DeltaEncoder, EncodedParts, bundle_parts, framed, parse_change, take_framed};
 use super::{NOTHING, RECORD};
 use crate::base::encoding::stored::decode;
 use crate::base::encoding::{decode_prefix, encode_into, fits_in};

@@ -11,7 +11,7 @@ use crate::base::encoding::stored::decode_dynamic;
 use crate::value::changes::Change;
 use crate::value::delta::{Delta, DeltaSource};
 use crate::value::{Data, Function, Schema, Seq, Set, Value};
-use crate::wal::entry::{take_framed, EncodedParts};
+use crate::wal::entry::{EncodedParts, take_framed};
 
 type EncodedDelta<'b> = Delta<EncodedParts<'b>>;
 

@@ -7,7 +7,7 @@
 use std::fmt;
 use std::ops::Range;
 
-use mpcal_schema::{choose, fit, Fit, Input, Kind, Type};
+use mpcal_schema::{Fit, Input, Kind, Type, choose, fit};
 
 use crate::base::encoding::encode_into;
 use crate::value::{Atom, Schema, Value};

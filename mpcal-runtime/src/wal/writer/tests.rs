@@ -13,7 +13,7 @@ use tokio::time::{sleep, timeout};
 
 use super::*;
 use crate::by_hand::archetype;
-use crate::resource::{input, output, DurableLog, InputSender, OutputReceiver};
+use crate::resource::{DurableLog, InputSender, OutputReceiver, input, output};
 use crate::wal::{AppendOnly, LogContents, Storage};
 use crate::{MappingMacro, Node};
 

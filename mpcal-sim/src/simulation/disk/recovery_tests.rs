@@ -9,13 +9,13 @@ use std::net::SocketAddr;
 use std::task::{Context, Poll};
 use std::time::{Duration, SystemTime};
 
+use mpcal_runtime::MappingMacro;
 use mpcal_runtime::conformance::commit;
-use mpcal_runtime::host::{within, Boxed, DatagramSocket, Host, Listener, Stream};
+use mpcal_runtime::host::{Boxed, DatagramSocket, Host, Listener, Stream, within};
 use mpcal_runtime::resource::{self, Durable};
 use mpcal_runtime::value::Str;
 use mpcal_runtime::wal::{Wal, WalConfig};
-use mpcal_runtime::MappingMacro;
-use tokio::time::{sleep, Instant};
+use tokio::time::{Instant, sleep};
 
 use super::*;
 

@@ -12,7 +12,7 @@ use mpcal_runtime::host::{self, Access, DatagramSocket, Disk};
 use parking_lot::Mutex;
 
 use crate::simulation::world::NodeId;
-use crate::simulation::{check, Failure, Faults, Liveness, PermanentFault, Simulation, World};
+use crate::simulation::{Failure, Faults, Liveness, PermanentFault, Simulation, World, check};
 
 const NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];
 const SECOND: Duration = Duration::from_secs(1);

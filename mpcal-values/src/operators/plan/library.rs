@@ -1,7 +1,7 @@
 //! Native operators of the community modules, and updates of collections.
 
-use crate::operators::{no_choice, MAX_ELEMENTS};
-use crate::{fail, Data, Eval, Function, Seq, Set};
+use crate::operators::{MAX_ELEMENTS, no_choice};
+use crate::{Data, Eval, Function, Seq, Set, fail};
 
 /// Evaluates `SetToSeq(set)`: the elements in ascending order.
 #[must_use]

@@ -4,7 +4,7 @@ use std::iter::{once, successors};
 
 use super::Scan;
 use crate::operators::integers::MAX_ELEMENTS;
-use crate::{fail, Data, Eval, Function, Set};
+use crate::{Data, Eval, Function, Set, fail};
 
 /// The elements of a set that is not built.
 #[derive(Debug)]
@@ -66,7 +66,10 @@ pub fn stream_product() -> Stream<impl Iterator<Item = ()>> {
 
 impl<T: Clone, I: Iterator<Item = T>> Stream<I> {
     /// Pairs each element with each element of `factor`.
-    pub fn times<U: Data>(self, factor: &Set<U>) -> Stream<impl Iterator<Item = (T, U)> + use<U, T, I>> {
+    pub fn times<U: Data>(
+        self,
+        factor: &Set<U>,
+    ) -> Stream<impl Iterator<Item = (T, U)> + use<U, T, I>> {
         let items: std::rc::Rc<[U]> = factor.iter().cloned().collect();
 
         // An empty factor must not cost a pass over the others.

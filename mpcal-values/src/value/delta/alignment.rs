@@ -5,9 +5,9 @@
 
 use std::ops::Range;
 
+use crate::Data;
 use crate::persistent::list::List;
 use crate::persistent::sharing::Run;
-use crate::Data;
 
 /// The number of items that are compared to choose between the explanations of a mismatch.
 const LOOKAHEAD: usize = 32;

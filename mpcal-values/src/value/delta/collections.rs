@@ -1,6 +1,6 @@
 //! Nested deltas of sequences, sets and functions.
 
-use super::alignment::{align, Alignment};
+use super::alignment::{Alignment, align};
 use super::{Delta, DeltaSink, DeltaSource};
 use crate::persistent::list::List;
 use crate::value::set::Difference;

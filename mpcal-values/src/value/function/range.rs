@@ -3,9 +3,9 @@
 use std::iter::Zip;
 
 use super::Function;
+use crate::Data;
 use crate::persistent::iter;
 use crate::value::set;
-use crate::Data;
 
 impl<K: Data, V: Data> Function<K, V> {
     /// Iterates in key order over the entries from the key `from` up to, but excluding, the key `to`. If `to` is

@@ -5,11 +5,11 @@
 
 use std::borrow::Cow;
 
-use super::{dense_from, Function};
+use super::{Function, dense_from};
 use crate::persistent::derived::{IndexSlot, Indexes, Target};
 use crate::persistent::entries::Entries;
 use crate::persistent::list::List;
-use crate::persistent::sorted::{Sorted, MIN_UNCACHED_LEN};
+use crate::persistent::sorted::{MIN_UNCACHED_LEN, Sorted};
 use crate::persistent::tree::Tree;
 use crate::{Data, Schema, Set};
 
@@ -347,8 +347,9 @@ mod tests {
         assert!(list.iter().eq(values.into_iter().chain(map.values())));
 
         assert_eq!(function.len(), map.len());
-        assert!(map
-            .iter()
-            .all(|(key, value)| function.get(key) == Some(value)));
+        assert!(
+            map.iter()
+                .all(|(key, value)| function.get(key) == Some(value))
+        );
     }
 }

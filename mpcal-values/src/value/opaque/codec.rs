@@ -10,8 +10,8 @@ use rmp_serde::config::{DefaultConfig, HumanReadableConfig, StructMapConfig};
 use serde::de::{DeserializeOwned, IgnoredAny, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::fingerprint::Fingerprint;
 use super::Format;
+use super::fingerprint::Fingerprint;
 
 /// The maximum nesting depth of a value, so that untrusted input cannot overflow the stack.
 const MAX_DEPTH: usize = 64;

@@ -6,8 +6,8 @@ use std::sync::OnceLock;
 
 use bytes::Bytes;
 
-use super::name::Abbreviation;
 use super::Codec;
+use super::name::Abbreviation;
 use crate::Str;
 
 /// The greatest length of an encoding that needs no allocation of its own. With it, an [`Encoding`] fills a cache line.

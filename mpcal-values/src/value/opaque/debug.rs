@@ -6,9 +6,9 @@ use serde::de::{MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 
 use super::name::Parts;
-use super::{codec, Bytes, Format};
-use crate::value::abridge::budget::Scope;
+use super::{Bytes, Format, codec};
 use crate::Value;
+use crate::value::abridge::budget::Scope;
 
 /// The size in bytes up to which MessagePack of an unknown type is decoded. Some callers discard their error message.
 const MAX_DECODED_LENGTH: usize = 2048;

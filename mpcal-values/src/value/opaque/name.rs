@@ -15,8 +15,8 @@ use serde::de::{Error, Unexpected, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::renaming::current_set;
 use super::Format;
+use super::renaming::current_set;
 use crate::{Str, Value};
 
 /// The start of the name of every opaque value.

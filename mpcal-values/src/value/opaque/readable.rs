@@ -6,11 +6,11 @@
 
 use std::cell::Cell;
 
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
-use super::name::{while_set, Parts, PREFIX};
-use super::{codec, Codec, Format};
+use super::name::{PREFIX, Parts, while_set};
+use super::{Codec, Format, codec};
 use crate::{Eval, EvalError, Schema, Str, Value};
 
 thread_local! {

@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 use std::ops::Range;
 
-use super::{bit, Bits, Iter, Repr, Set};
+use super::{Bits, Iter, Repr, Set, bit};
 use crate::persistent::derived::{IndexSlot, Indexes, Target};
 use crate::persistent::sharing::Run;
 use crate::persistent::sorted::{Key, Sorted};

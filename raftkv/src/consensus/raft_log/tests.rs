@@ -3,13 +3,13 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use mpcal_runtime::MappingMacro;
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::value::{Seq, Value};
 use mpcal_runtime::wal::{Wal, WalConfig};
-use mpcal_runtime::MappingMacro;
 
 use super::{Contents, RaftLog};
-use crate::raft::{Constants, Entry, Request, Snapshot, NOBODY};
+use crate::raft::{Constants, Entry, NOBODY, Request, Snapshot};
 use crate::{defaults, store};
 
 struct Server {

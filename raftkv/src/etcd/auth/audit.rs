@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use mpcal_runtime::host;
 
-use super::policy::{Grant, Policy};
 use super::CALL;
+use super::policy::{Grant, Policy};
 use crate::etcd::EtcdService;
 use crate::throttle::Throttle;
 

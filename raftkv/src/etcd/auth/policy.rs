@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::store::{blob, KeyRange};
+use crate::store::{KeyRange, blob};
 
 /// The name of the user and of the role that have every permission.
 pub(super) const ROOT: &str = "root";

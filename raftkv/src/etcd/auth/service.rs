@@ -2,18 +2,18 @@
 
 use std::sync::Arc;
 
-use base64::prelude::{Engine, BASE64_STANDARD};
+use base64::prelude::{BASE64_STANDARD, Engine};
 use mpcal_runtime::host;
 use mpcal_runtime::resource::Secret;
 use tonic::{Code, Request, Response, Status};
 
-use super::policy::{Grant, Policy, User, ROOT};
+use super::policy::{Grant, Policy, ROOT, User};
 use super::token::{self, Claims};
 use super::{ENTRY, USER_EMPTY};
 use crate::etcd::api::permission::Type;
-use crate::etcd::api::{self, auth_server, Permission, ResponseHeader};
+use crate::etcd::api::{self, Permission, ResponseHeader, auth_server};
 use crate::etcd::error::EtcdError;
-use crate::etcd::{kv, EtcdService};
+use crate::etcd::{EtcdService, kv};
 use crate::raft::{Action, Failure};
 use crate::{state, store};
 
@@ -442,7 +442,9 @@ impl EtcdService {
             let limit = self.settings.api.max_request_bytes;
             // A policy that exceeds a lowered limit can still shrink. The revision may take one more byte.
             if encoded.len() > limit && encoded.len() > before.encode().len() + 1 {
-                let why = format!("the users and roles would take more than {limit} bytes, see --max-request-bytes");
+                let why = format!(
+                    "the users and roles would take more than {limit} bytes, see --max-request-bytes"
+                );
                 return Err(Status::resource_exhausted(why));
             }
             self.log_requested_change(&before, &policy);

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use futures_util::{future, stream, StreamExt};
+use futures_util::{StreamExt, future, stream};
 use mpcal_runtime::host;
 use mpcal_runtime::resource::Rpc;
 use tokio::sync::{mpsc, oneshot};
@@ -13,8 +13,8 @@ use tokio::task::JoinSet;
 
 use crate::etcd::error::{EtcdError, TIMED_OUT};
 use crate::etcd::expiry::Timekeeper;
-use crate::handle::leases::{Answer, PendingQueries, Query};
 use crate::handle::Handle;
+use crate::handle::leases::{Answer, PendingQueries, Query};
 use crate::state::LocalStore;
 
 /// The maximum number of queries in one call of [`Relay::ask`]. A batch has fewer than twice as many, and so fits in a

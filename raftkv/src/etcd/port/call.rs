@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, Either};
-use futures_util::{stream, FutureExt, Stream, StreamExt, TryStreamExt};
+use futures_util::{FutureExt, Stream, StreamExt, TryStreamExt, stream};
 use http_body_util::StreamBody;
-use hyper::body::Frame;
 use hyper::HeaderMap;
+use hyper::body::Frame;
 use mpcal_runtime::host;
 use prost::Message;
 use tokio::sync::oneshot;
@@ -19,13 +19,13 @@ use tonic::{Code, Request, Status, Streaming};
 use tonic_prost::ProstCodec;
 
 use super::methods::{Handler, Method};
-use super::{grpc, watch_access, Connection};
+use super::{Connection, grpc, watch_access};
+use crate::etcd::EtcdService;
+use crate::etcd::api::LeaseKeepAliveRequest;
 use crate::etcd::api::lease_server::Lease;
 use crate::etcd::api::watch_server::Watch;
-use crate::etcd::api::LeaseKeepAliveRequest;
 use crate::etcd::auth::{Caller, Need};
-use crate::etcd::error::{NOT_FOR_LEARNER, NO_LEADER};
-use crate::etcd::EtcdService;
+use crate::etcd::error::{NO_LEADER, NOT_FOR_LEARNER};
 
 /// The number of election timeouts without a leader after which streams that require a leader end, as in etcd.
 const LEADERLESS_ELECTIONS: u32 = 3;

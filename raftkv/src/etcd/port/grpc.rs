@@ -2,22 +2,22 @@
 
 use std::convert::Infallible;
 use std::pin::Pin;
-use std::task::{ready, Context, Poll};
+use std::task::{Context, Poll, ready};
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
-use futures_util::{stream, StreamExt};
+use futures_util::{StreamExt, stream};
 use http_body_util::BodyExt;
 use hyper::body::{Frame, Incoming};
-use hyper::header::{HeaderValue, CONTENT_TYPE};
+use hyper::header::{CONTENT_TYPE, HeaderValue};
 use hyper::{HeaderMap, Request, Response};
 use prost::Message;
 use tokio::sync::OwnedSemaphorePermit;
+use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::BoxStream;
-use tonic::Status;
 
 use super::call::{Call, Input, Output};
-use super::{methods, Connection};
+use super::{Connection, methods};
 use crate::etcd::error::unsupported;
 
 /// The start of gRPC's content types.

@@ -5,18 +5,18 @@
 use std::fmt::Write;
 
 use futures_util::future::join_all;
-use futures_util::{stream, StreamExt};
+use futures_util::{StreamExt, stream};
 use hyper::{Response, StatusCode};
 use serde_json::json;
 use tonic::body::Body;
 use tonic::codegen::BoxStream;
 use tonic::{Request, Status};
 
-use super::{methods, page, JSON, TEXT};
-use crate::etcd::api::health::health_check_response::ServingStatus;
-use crate::etcd::api::health::{health_server, HealthCheckRequest, HealthCheckResponse};
+use super::{JSON, TEXT, methods, page};
 use crate::etcd::api::AlarmType;
-use crate::etcd::{EtcdService, CLUSTER_VERSION, VERSION};
+use crate::etcd::api::health::health_check_response::ServingStatus;
+use crate::etcd::api::health::{HealthCheckRequest, HealthCheckResponse, health_server};
+use crate::etcd::{CLUSTER_VERSION, EtcdService, VERSION};
 
 /// A check of `/livez` or `/readyz`.
 #[derive(Clone, Copy)]
@@ -60,10 +60,10 @@ impl Check {
         };
         let read = match self {
             Self::DataCorruption if is_corrupt() => {
-                return Err("alarm activated: CORRUPT".to_owned())
+                return Err("alarm activated: CORRUPT".to_owned());
             }
             Self::NonLearner if service.handle.is_learner() => {
-                return Err("not supported for learner".to_owned())
+                return Err("not supported for learner".to_owned());
             }
             Self::DataCorruption | Self::NonLearner => return Ok(()),
             Self::Responsive => Ok(service.state.now()),

@@ -6,10 +6,10 @@ use std::convert::Infallible;
 use std::sync::LazyLock;
 
 use bytes::{Buf, Bytes};
-use futures_util::{stream, StreamExt};
+use futures_util::{StreamExt, stream};
 use http_body_util::{BodyExt, StreamBody};
 use hyper::body::{Frame, Incoming};
-use hyper::header::{HeaderName, AUTHORIZATION};
+use hyper::header::{AUTHORIZATION, HeaderName};
 use hyper::{HeaderMap, Request, Response, StatusCode};
 use prost::Message;
 use prost_reflect::{
@@ -23,7 +23,7 @@ use tonic::{Code, Status};
 
 use super::call::{Call, Input, Output};
 use super::methods::Method;
-use super::{grpc, page, Connection, JSON};
+use super::{Connection, JSON, grpc, page};
 use crate::etcd::error::TOO_LARGE;
 
 /// The size that a request may have beyond twice `max_request_bytes`, which leaves room for base64.
@@ -76,7 +76,7 @@ pub(super) async fn respond(
             return match to_json(descriptor.output(), message) {
                 Ok(text) => page(StatusCode::OK, JSON, text),
                 Err(status) => error(&status),
-            }
+            };
         }
         Ok(Output::Stream(responses)) => responses,
         Err(status) if descriptor.is_server_streaming() => Box::pin(stream::iter([Err(status)])),

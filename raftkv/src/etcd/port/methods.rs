@@ -1,14 +1,15 @@
 //! The table of all methods, with the gRPC name, the JSON routes, the handler and the required permissions of each.
 
 use bytes::Bytes;
-use futures_util::future::BoxFuture;
 use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
 use prost::Message;
 use tonic::codegen::BoxStream;
 use tonic::{Request, Response, Status};
 
 use super::call::{self, Output, PreparedCall};
 use super::grpc;
+use crate::etcd::EtcdService;
 use crate::etcd::api::auth_server::Auth;
 use crate::etcd::api::cluster_server::Cluster;
 use crate::etcd::api::election::election_server::Election;
@@ -19,7 +20,6 @@ use crate::etcd::api::lock::lock_server::Lock;
 use crate::etcd::api::maintenance_server::Maintenance;
 use crate::etcd::auth::needs::{self, anybody, identity, inspect, login, root};
 use crate::etcd::auth::{Caller, Need};
-use crate::etcd::EtcdService;
 
 /// A method of a gRPC service.
 pub(super) struct Method {

@@ -1,16 +1,16 @@
 //! The page `/metrics`, in Prometheus's text format. A metric that etcd also has keeps etcd's name.
 
 use std::fmt::Write;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use metrics::Histogram;
 use mpcal_runtime::host;
 use tokio::time::Instant;
 use tonic::Code;
 
-use super::methods::{Method, METHODS};
 use super::Port;
+use super::methods::{METHODS, Method};
 use crate::etcd::VERSION;
 use crate::state;
 

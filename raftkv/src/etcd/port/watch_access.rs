@@ -8,16 +8,16 @@ use std::sync::Arc;
 use std::task::Poll;
 
 use bytes::Bytes;
-use futures_util::{future, stream, Stream, StreamExt, TryStreamExt};
+use futures_util::{Stream, StreamExt, TryStreamExt, future, stream};
 use tokio::sync::mpsc;
-use tonic::codegen::BoxStream;
 use tonic::Status;
+use tonic::codegen::BoxStream;
 
+use crate::etcd::EtcdService;
 use crate::etcd::api::watch_request::RequestUnion;
 use crate::etcd::api::{WatchCancelRequest, WatchCreateRequest, WatchRequest, WatchResponse};
 use crate::etcd::auth::{Caller, Need};
 use crate::etcd::error::EtcdError;
-use crate::etcd::EtcdService;
 
 /// The filter on the responses of one stream.
 pub(super) struct WatchAccess {

@@ -18,7 +18,7 @@ use super::events::{self, Watch};
 use crate::etcd::api::watch_request::RequestUnion;
 use crate::etcd::api::{WatchCreateRequest, WatchRequest, WatchResponse};
 use crate::etcd::error::COMPACTED;
-use crate::etcd::{range, EtcdService};
+use crate::etcd::{EtcdService, range};
 use crate::raft::Store;
 use crate::state;
 
@@ -273,7 +273,7 @@ impl WatchStream {
                 id
             }
             id if self.watches.contains_key(&id) => {
-                return Err("mvcc: duplicate watch ID provided on the WatchStream".to_owned())
+                return Err("mvcc: duplicate watch ID provided on the WatchStream".to_owned());
             }
             id => id,
         };

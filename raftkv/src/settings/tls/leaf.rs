@@ -7,13 +7,13 @@
 use rustls::pki_types::{
     AlgorithmIdentifier, CertificateDer, InvalidSignature, SignatureVerificationAlgorithm,
 };
+use x509_cert::Version;
 use x509_cert::der::asn1::{Any, BmpString};
 use x509_cert::der::oid::db::{rfc4519, rfc5280};
 use x509_cert::der::{self, Decode, Encode, Tag, TagNumber, Tagged};
 use x509_cert::ext::pkix::ExtendedKeyUsage;
 use x509_cert::ext::{Extension, Extensions};
 use x509_cert::name::Name;
-use x509_cert::Version;
 
 /// The tags of two optional fields of a certificate (RFC 5280, section 4.1).
 const VERSION: Tag = Tag::ContextSpecific {

@@ -4,9 +4,9 @@ use std::io;
 use std::sync::Arc;
 
 use mpcal_runtime::resource::{TlsProfile, TlsVerifiers};
-use rustls::crypto::{ring, CryptoProvider};
-use rustls::pki_types::CertificateDer;
 use rustls::SupportedCipherSuite;
+use rustls::crypto::{CryptoProvider, ring};
+use rustls::pki_types::CertificateDer;
 
 use super::ecdsa;
 use super::verifier::Verifier;

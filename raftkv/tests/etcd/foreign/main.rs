@@ -72,10 +72,12 @@ async fn main() -> Result<(), Error> {
 
     assert_eq!(client.delete("greeting", None).await?.deleted(), 1);
     client.compact(4, None).await?;
-    assert!(client
-        .get("greeting", Some(GetOptions::new().with_revision(2)))
-        .await
-        .is_err());
+    assert!(
+        client
+            .get("greeting", Some(GetOptions::new().with_revision(2)))
+            .await
+            .is_err()
+    );
     assert_ne!(client.status().await?.leader(), 0);
     assert_eq!(client.member_list().await?.members().len(), 3);
     Ok(())

@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use futures_util::{stream, StreamExt, TryStreamExt};
+use futures_util::{StreamExt, TryStreamExt, stream};
 use mpcal_test_support::{CommandExt, Process};
 use raftkv::etcd::api::maintenance_client::MaintenanceClient;
 use raftkv::etcd::api::watch_client::WatchClient;
@@ -14,7 +14,7 @@ use sha2::{Digest, Sha256};
 use tempfile::TempDir;
 
 use super::*;
-use crate::cluster::{free_port, raftkv, text, TIMEOUT};
+use crate::cluster::{TIMEOUT, free_port, raftkv, text};
 
 /// A backup in format 1, which every later release must be able to restore.
 const FORMAT_1: &[u8] = include_bytes!("format-1.backup");
@@ -203,10 +203,12 @@ async fn import_from(program: PathBuf) -> Result<()> {
         snapshot(directory.path(), &import)?,
         "imported 53 keys and 2 leases at revision 55 into backup.db\n"
     );
-    assert!(snapshot(directory.path(), &import)
-        .unwrap_err()
-        .to_string()
-        .contains("already exists"));
+    assert!(
+        snapshot(directory.path(), &import)
+            .unwrap_err()
+            .to_string()
+            .contains("already exists")
+    );
     let new = Single::restore(directory.path(), "new", "").await?;
     assert_eq!(new.client.all().await?, source.client.all().await?);
     assert!(
@@ -299,9 +301,11 @@ fn bad_files_and_options_are_refused_and_leave_nothing_behind() -> Result<()> {
         [4, 2, 1]
     );
     snapshot(directory, "restore backup.db --data-dir data")?;
-    assert!(snapshot(directory, "restore backup.db --data-dir data")
-        .unwrap_err()
-        .to_string()
-        .contains("not empty"));
+    assert!(
+        snapshot(directory, "restore backup.db --data-dir data")
+            .unwrap_err()
+            .to_string()
+            .contains("not empty")
+    );
     Ok(())
 }

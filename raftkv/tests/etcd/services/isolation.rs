@@ -1,6 +1,6 @@
 //! The answers of a server that is cut off from its peers.
 
-use futures_util::{stream, StreamExt};
+use futures_util::{StreamExt, stream};
 use raftkv::etcd::api::auth_client::AuthClient;
 use raftkv::etcd::api::watch_client::WatchClient;
 use raftkv::etcd::api::{

@@ -1,7 +1,7 @@
 //! The lifetimes of leases.
 
 use futures_util::future::try_join_all;
-use futures_util::{stream, TryStreamExt};
+use futures_util::{TryStreamExt, stream};
 use mpcal_runtime::value::{Seq, Str};
 use raftkv::etcd::api::{LeaseKeepAliveRequest, LeaseTimeToLiveRequest};
 use raftkv::raft::{Action, Command, Failure, Guard};

@@ -165,10 +165,12 @@ fn an_observer_sees_each_leader_and_proclamation() {
             })
             .await;
         assert_eq!(late.unwrap_err().message(), "election: not leader");
-        assert!(election
-            .resign(ResignRequest { leader: None })
-            .await
-            .is_err());
+        assert!(
+            election
+                .resign(ResignRequest { leader: None })
+                .await
+                .is_err()
+        );
         for value in ["a", "b", "c", "d"] {
             assert_eq!(
                 observed

@@ -1,19 +1,19 @@
 //! The writers and the watcher of one Kubernetes resource.
 
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use fastrand::Rng;
 use futures_util::future::try_join_all;
 use parking_lot::Mutex;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 use tokio::io::AsyncBufReadExt;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
-use super::check::{name, version, Change, Event, History, List, Watch};
+use super::check::{Change, Event, History, List, Watch, name, version};
 use crate::http::HttpClient;
 use crate::servers::Servers;
 

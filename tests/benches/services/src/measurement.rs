@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use mpcal_runtime::value::Value;
-use rustix::time::{clock_gettime, ClockId};
+use rustix::time::{ClockId, clock_gettime};
 
 pub type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 

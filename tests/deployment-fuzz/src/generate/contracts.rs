@@ -1,6 +1,6 @@
 //! The patterns that test contracts: a macro from a library, and two computed indices in one step.
 
-use super::{remember, Generator};
+use super::{Generator, remember};
 use crate::model::LOG;
 
 /// Makes all processes replicas of a log, to which two of them append. Some models violate the log's contract.

@@ -1,6 +1,6 @@
 //! The uses of the standard macros and of plain variables, from which models are put together.
 
-use super::{remember, Generator};
+use super::{Generator, remember};
 use crate::model::Parameter;
 
 /// The patterns. A model has each at most once, so a pattern can name its own variables.

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use axum::Router;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::routing::{get, post};
-use axum::Router;
 use model::{Constants, Reply, Request, TillHandle};
 use mpcal_runtime::deploy::json::Json;
 use mpcal_runtime::deploy::{BoxError, NodeOptions, NodeReport, SpawnedNode};

@@ -6,15 +6,15 @@ use std::io::{Read, Write};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use futures_util::future::join_all;
 use mpcal_check::simulation::{self, Fault, Faults, Simulation};
+use mpcal_runtime::MappingMacro;
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::deploy::{self, Backup, Cluster, Member, NodeHandle, RunningNode};
-use mpcal_runtime::host::{self, sleep, timeout, Access};
+use mpcal_runtime::host::{self, Access, sleep, timeout};
 use mpcal_runtime::resource::{Durable, Secret};
 use mpcal_runtime::value::{Function, Str, Value};
-use mpcal_runtime::MappingMacro;
 
 use crate::durable_replication::tills::{Constants, TillHandle};
 use crate::durable_replication::{assert_refused, deployment, sell, warnings_of};

@@ -15,7 +15,7 @@ use tokio::time::timeout;
 use self::desk::{
     AliasesHandle, ChatterHandle, JobsHandle, OrdersRead, PairsHandle, WatcherHandle,
 };
-use crate::warnings::{Warnings, LIMIT};
+use crate::warnings::{LIMIT, Warnings};
 
 pub(crate) mod desk {
     mpcal_runtime::include_model!("desk");

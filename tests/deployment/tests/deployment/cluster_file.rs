@@ -109,7 +109,7 @@ mod program {
     use tokio::process::Command;
 
     use crate::network::tls::Authority;
-    use crate::program::{http, line_with, Program, PROGRAM};
+    use crate::program::{PROGRAM, Program, http, line_with};
     use crate::wiring::locks;
 
     #[tokio::test]

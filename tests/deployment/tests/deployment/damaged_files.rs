@@ -9,9 +9,9 @@ use mpcal_runtime::value::Seq;
 use mpcal_runtime::wal::{Wal, WalConfig};
 
 use crate::damage::{self, Damage};
+use crate::wiring::LIMIT;
 use crate::wiring::locks::RequestsKind::{self, Acquire, Release};
 use crate::wiring::locks::{self, ClientHandle, Constants, ServerHandle};
-use crate::wiring::LIMIT;
 
 /// Returns a cluster of a server and one client, whose nodes stop without waiting for each other.
 fn cluster() -> Result<Cluster<Constants>> {

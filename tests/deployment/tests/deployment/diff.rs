@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpcal_check::simulation::{Faults, Simulation};
-use mpcal_compiler::compatibility::{compare, Area, Comparison, Finding, Impact, Scope};
+use mpcal_compiler::compatibility::{Area, Comparison, Finding, Impact, Scope, compare};
 use mpcal_compiler::{Compilation, Options, Source};
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::host::{self, Listener};
@@ -130,10 +130,12 @@ fn the_comparison_agrees_with_the_log_and_the_mailboxes() {
     let after = new::Constants {}.table().unwrap();
     let at_once =
         "old nodes never write \"get\" here, but their type holds it, so they receive it at once";
-    assert!(comparison
-        .findings
-        .iter()
-        .any(|finding| finding.path == "net.sameFields{_}.verb" && finding.message == at_once));
+    assert!(
+        comparison
+            .findings
+            .iter()
+            .any(|finding| finding.path == "net.sameFields{_}.verb" && finding.message == at_once)
+    );
     let mut mismatches = Vec::new();
     macro_rules! rows {
         ($($field:ident $name:literal: $is_loaded:literal, $to_new:literal, $to_old:literal;)*) => {$(
@@ -273,7 +275,10 @@ fn standard_macros_and_annotations_tell_what_is_sent_and_stored() {
     );
     check(&[("MaxOrders,", "MaxOrders, MaxCrashes,")], &[]);
     check(
-        &[("[amount |-> order.amount]", "[amount |-> order.amount, memo |-> 1]")],
+        &[(
+            "[amount |-> order.amount]",
+            "[amount |-> order.amount, memo |-> 1]",
+        )],
         &[
             "Wire Breaking at net[_].memo: the new field `memo` has no default, so old and new nodes cannot exchange this \
              message; add a default to the model, such as `\\* @default: memo = 0;`",
@@ -307,7 +312,9 @@ fn standard_macros_and_annotations_tell_what_is_sent_and_stored() {
     );
     check(
         &[("receipts := account[self]", "receipts := account[order.to]")],
-        &["Storage Breaking at account: `account` was stored by entry and is now stored as one value"],
+        &[
+            "Storage Breaking at account: `account` was stored by entry and is now stored as one value",
+        ],
     );
     check(
         &[("(branch \\in", "(office \\in")],

@@ -4,15 +4,15 @@ use std::fs;
 use std::future::Future;
 use std::time::Duration;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use mpcal_check::simulation::{self, Faults, Simulation};
+use mpcal_runtime::MappingMacro;
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::deploy::{Cluster, RunningCluster, RunningNode};
 use mpcal_runtime::host::sleep;
 use mpcal_runtime::resource::{Durable, Replicated};
 use mpcal_runtime::value::Value;
 use mpcal_runtime::wal::{Wal, WalConfig};
-use mpcal_runtime::MappingMacro;
 
 use self::tills::{Constants, Deployment, TillHandle};
 use crate::warnings::Warnings;

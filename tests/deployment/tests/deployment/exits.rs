@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use mpcal_check::simulation::{Fault, Faults, Simulation};
 use mpcal_runtime::host::sleep;
-use tokio::sync::mpsc::{unbounded_channel, UnboundedReceiver};
+use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
 use crate::clients;
 use crate::links::post;

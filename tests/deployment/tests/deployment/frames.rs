@@ -4,14 +4,14 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use mpcal_runtime::resource::{MailboxConfig, Mailboxes, Secret};
 use mpcal_runtime::NodeConfig;
+use mpcal_runtime::resource::{MailboxConfig, Mailboxes, Secret};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 
 use crate::upgrades::{book, listener, receive, send};
-use crate::warnings::{Warnings, LIMIT};
+use crate::warnings::{LIMIT, Warnings};
 
 type Numbers = Mailboxes<i64, i64>;
 

@@ -4,17 +4,17 @@ use std::future::pending;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use mpcal_runtime::MappingMacro;
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::deploy::{Cluster, RunningNode};
-use mpcal_runtime::host::{sleep, Channels, Listener};
+use mpcal_runtime::host::{Channels, Listener, sleep};
 use mpcal_runtime::resource::{
     FailureDetector, FailureDetectorConfig, MailboxConfig, Monitor, Peers, Secret,
 };
-use mpcal_runtime::MappingMacro;
 
 use crate::clients::{self, desk};
 use crate::durable_replication::warnings_of;
-use crate::losses::depot::{deployment, Constants, WatcherHandle};
+use crate::losses::depot::{Constants, WatcherHandle, deployment};
 use crate::network::credentials::Files;
 use crate::network::tls::Authority;
 use crate::warnings::LIMIT;

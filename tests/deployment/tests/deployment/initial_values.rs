@@ -5,7 +5,7 @@ use mpcal_runtime::value::Seq;
 use tokio::task::yield_now;
 use tokio::time::timeout;
 
-use crate::warnings::{Warnings, LIMIT};
+use crate::warnings::{LIMIT, Warnings};
 
 mod rally {
     mpcal_runtime::include_model!("rally");
@@ -75,12 +75,30 @@ async fn a_file_overrides_the_choices_of_the_program() {
 #[test]
 fn a_wrong_entry_is_an_error_with_its_location() {
     for (entry, expected) in [
-        ("anchor = 3", "3:10: the initial value of `anchor` is 3, but must be in {1, 2}"),
-        ("bonus = 2", "3:9: the initial value of `bonus` is 2, but must be in {1}"),
-        ("runner.starts._ = 'yes'", "3:19: the initial value of `runner.starts.1` is \"yes\", but must be in {FALSE, TRUE}"),
-        ("runner.starts = true", "3:17: `runner.starts` needs a value for each process"),
-        ("runner.starts.7 = true", "3:19: `runner` has no process `7` with these constants; its ids are `1`, `2`"),
-        ("result = [1, 1]", "3:10: `result` is not a variable `x \\in S` that a node initializes; those are `anchor`, `bonus`, `runner.starts`"),
+        (
+            "anchor = 3",
+            "3:10: the initial value of `anchor` is 3, but must be in {1, 2}",
+        ),
+        (
+            "bonus = 2",
+            "3:9: the initial value of `bonus` is 2, but must be in {1}",
+        ),
+        (
+            "runner.starts._ = 'yes'",
+            "3:19: the initial value of `runner.starts.1` is \"yes\", but must be in {FALSE, TRUE}",
+        ),
+        (
+            "runner.starts = true",
+            "3:17: `runner.starts` needs a value for each process",
+        ),
+        (
+            "runner.starts.7 = true",
+            "3:19: `runner` has no process `7` with these constants; its ids are `1`, `2`",
+        ),
+        (
+            "result = [1, 1]",
+            "3:10: `result` is not a variable `x \\in S` that a node initializes; those are `anchor`, `bonus`, `runner.starts`",
+        ),
     ] {
         let text = file(&format!("[initial]\n{entry}"));
         let error = rally::deployment().parse(&text, "c.toml").unwrap_err();

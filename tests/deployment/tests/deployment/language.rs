@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use mpcal_build::Config;
-use mpcal_check::{checker, Interpreted, SearchOptions};
+use mpcal_check::{Interpreted, SearchOptions, checker};
 
 pub(crate) mod budgets {
     include!(concat!(env!("OUT_DIR"), "/budgets.rs"));

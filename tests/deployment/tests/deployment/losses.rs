@@ -17,7 +17,7 @@ use mpcal_runtime::{MappingMacro, NodeConfig, StepLog};
 use crate::durable_replication::old::{self, Constants};
 use crate::durable_replication::{deployment, sell, warnings_of};
 use crate::links::post::{self, WriterHandle};
-use crate::warnings::{Warnings, LIMIT};
+use crate::warnings::{LIMIT, Warnings};
 
 pub(crate) mod depot {
     mpcal_runtime::include_model!("depot");

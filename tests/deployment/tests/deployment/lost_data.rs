@@ -2,19 +2,19 @@
 //! some peers can see, those in shared directories, and those of a log that only a service opens.
 
 use std::path::Path;
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use anyhow::Result;
+use mpcal_runtime::MappingMacro;
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::deploy::{self, Cluster, LostData, NodeSpec, RunningNode};
 use mpcal_runtime::host::{self, sleep, timeout};
 use mpcal_runtime::resource::Durable;
-use mpcal_runtime::MappingMacro;
 
 use crate::durable_replication::warnings_of;
-use crate::operator::site::{Notes, Site, NODES};
+use crate::operator::site::{NODES, Notes, Site};
 use crate::warnings::Warnings;
 
 mod overdue {

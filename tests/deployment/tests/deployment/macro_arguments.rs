@@ -1,7 +1,7 @@
 //! The arguments of mapping macros: local variables, `pc`, and the ids of requests in trace validation.
 
 use anyhow::Result;
-use mpcal_check::trace::{validate, ProcessLog, Recording, Step, ValidationOptions, Verdict};
+use mpcal_check::trace::{ProcessLog, Recording, Step, ValidationOptions, Verdict, validate};
 use mpcal_check::{Code, Interpreted, SearchOptions};
 use mpcal_compiler::{Compilation, Options, Source};
 use mpcal_runtime::value::steps::Access;

@@ -13,9 +13,9 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::process::Command;
 
 use crate::network::tls::Authority;
-use crate::program::{http, line_with, Program, PROGRAM};
+use crate::program::{PROGRAM, Program, http, line_with};
 use crate::warnings::Warnings;
-use crate::wiring::{locks, LIMIT};
+use crate::wiring::{LIMIT, locks};
 
 // The stages of a change from the secret `old` to the secret `new`.
 const OLD: &str = "mailboxes = { secret_file = 'old' }";

@@ -9,11 +9,11 @@ mod names;
 mod peers;
 pub(crate) mod tls;
 
-use std::future::{pending, Future};
+use std::future::{Future, pending};
 use std::process::Command;
 use std::time::Duration;
 
-use anyhow::{anyhow, Result};
+use anyhow::{Result, anyhow};
 use mpcal_check::simulation::{Faults, Simulation, World};
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::host::{self, Address, Listener};

@@ -1,6 +1,6 @@
 //! The compiler's handling of `@rust` annotations: the types that it shows, the code that it generates, and its errors.
 
-use mpcal_compiler::compatibility::{compare, Impact, Scope};
+use mpcal_compiler::compatibility::{Impact, Scope, compare};
 use mpcal_compiler::{Compilation, Options, Source};
 
 const CONFIGURATION: &str = "CONSTANTS Values = {a, b} NoValue = NoValue";
@@ -137,10 +137,12 @@ fn an_annotation_is_a_type_and_nothing_else() {
         );
     }
     let compilation = compile("[u8; 32]", "skip;", Options::default());
-    assert!(compilation
-        .rust()
-        .unwrap()
-        .contains("pub type Values = rt::Opaque<[u8; 32], ValuesSet>;"));
+    assert!(
+        compilation
+            .rust()
+            .unwrap()
+            .contains("pub type Values = rt::Opaque<[u8; 32], ValuesSet>;")
+    );
 }
 
 #[test]

@@ -5,12 +5,12 @@ use std::fmt::Debug;
 use std::io;
 use std::path::Path;
 
+use mpcal_runtime::MappingMacro;
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::resource::Durable;
-use mpcal_runtime::value::opaque::{readable, MessagePack, OpaqueSet};
+use mpcal_runtime::value::opaque::{MessagePack, OpaqueSet, readable};
 use mpcal_runtime::value::{Atom, Bytes, Data, Function, Opaque, Seq, Value};
 use mpcal_runtime::wal::{Wal, WalConfig};
-use mpcal_runtime::MappingMacro;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::json;

@@ -7,10 +7,10 @@ use mpcal_check::simulation::{self, Fault, Faults};
 use mpcal_check::trace::{self, Recording, ValidationOptions};
 use mpcal_check::{Interpreted, SearchOptions, Verdict};
 use mpcal_compiler::{Compilation, Options, Source};
+use mpcal_runtime::StepLog;
 use mpcal_runtime::deploy::{Cluster, Member, NodeHandle, Result, RunningNode};
 use mpcal_runtime::resource::Secret;
 use mpcal_runtime::value::{Data, Str, Value};
-use mpcal_runtime::StepLog;
 use tokio::time::{sleep, timeout};
 
 use self::crew::{Constants, WorkerHandle};
@@ -237,11 +237,12 @@ fn a_fixed_node_beyond_loopback_needs_credentials() {
         sleep(SECOND).await;
         Ok::<_, String>(())
     });
-    assert!(run
-        .outcome
-        .unwrap_err()
-        .to_string()
-        .contains("anyone could join"));
+    assert!(
+        run.outcome
+            .unwrap_err()
+            .to_string()
+            .contains("anyone could join")
+    );
 }
 
 #[test]

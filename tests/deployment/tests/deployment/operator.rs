@@ -11,13 +11,13 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{bail, ensure, Context, Result};
+use anyhow::{Context, Result, bail, ensure};
 use mpcal_check::simulation::{Faults, Simulation};
 use mpcal_runtime::host::{self, sleep};
-use mpcal_test_support::{env_number, Campaign, RandomSource};
+use mpcal_test_support::{Campaign, RandomSource, env_number};
 
 use self::network::Network;
-use self::site::{bulletin, new_address, Notes, Site, LIMIT, NODES};
+use self::site::{LIMIT, NODES, Notes, Site, bulletin, new_address};
 
 /// The time after which a node has stored all that it knows of its peers.
 const SETTLE: Duration = Duration::from_millis(400);

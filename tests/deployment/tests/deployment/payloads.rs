@@ -11,7 +11,7 @@ use tempfile::tempdir;
 use tokio::time::timeout;
 
 use self::parcels::{EchoHandle, ReceiverHandle, RequestsRead, SenderHandle};
-use crate::warnings::{Warnings, LIMIT};
+use crate::warnings::{LIMIT, Warnings};
 
 mod parcels {
     mpcal_runtime::include_model!("parcels");

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use mpcal_check::simulation::{Failure, Fault, Faults, Simulation};
 use mpcal_check::ProgressCheck;
+use mpcal_check::simulation::{Failure, Fault, Faults, Simulation};
 
 use crate::simulation::{branches, interpreted, patrol, pay};
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpcal_compiler::{Compilation, Options, Source};
-use mpcal_runtime::resource::{input, output, Family, Input, InputSender, Output, OutputReceiver};
+use mpcal_runtime::resource::{Family, Input, InputSender, Output, OutputReceiver, input, output};
 use mpcal_runtime::standard::{CallConfig, Countdown, Service};
 use mpcal_runtime::{Archetype, Driver, Progress};
 use tokio::time::{sleep, timeout};

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use mpcal_runtime::deploy::{json, Cluster, RunningNode};
+use mpcal_runtime::deploy::{Cluster, RunningNode, json};
 use mpcal_runtime::host::{sleep, timeout};
 use mpcal_runtime::resource::AnswerError;
 use mpcal_runtime::standard::ClientHandle;

@@ -12,8 +12,8 @@ use mpcal_runtime::value::{Atom, Value};
 use mpcal_runtime::{Abort, MappingMacro, Section, StepResult};
 use tokio::time::{sleep, timeout};
 
-use crate::wiring::survey::{self, Constants, Deployment, SensorHandle};
 use crate::wiring::LIMIT;
+use crate::wiring::survey::{self, Constants, Deployment, SensorHandle};
 
 type Sensor = BindContext<Constants, Atom>;
 

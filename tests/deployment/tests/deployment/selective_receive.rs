@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use mpcal_check::simulation::{Faults, Simulation};
 use mpcal_runtime::host::Listener;
-use mpcal_runtime::resource::{output, Delivery, Durable, MailboxConfig, Mailboxes};
+use mpcal_runtime::resource::{Delivery, Durable, MailboxConfig, Mailboxes, output};
 use mpcal_runtime::standard::{DurableMailboxes, LossyMailboxes, ReliableMailboxes};
 use mpcal_runtime::value::Value;
 use mpcal_runtime::wal::{Wal, WalConfig};

@@ -30,15 +30,31 @@ const BOTH: &str = "jobs := F(jobs); running := F(running);";
 fn an_operator_keeps_the_records_of_its_uses_apart() {
     for (definitions, statements) in [
         ("F(f) == Without(Without(f, 1), 2)", BOTH),
-        ("RECURSIVE F(_), G(_)\nF(f) == IF 1 \\in DOMAIN f THEN G(f) ELSE f\nG(f) == F(Without(f, 1))", BOTH),
-        ("Apply(G(_, _), f) == G(f, 1)\nF(f) == Apply(Without, f)", BOTH),
-        ("", "print LET First(f) == f[1] IN First(jobs).payload + First(running).token;"),
+        (
+            "RECURSIVE F(_), G(_)\nF(f) == IF 1 \\in DOMAIN f THEN G(f) ELSE f\nG(f) == F(Without(f, 1))",
+            BOTH,
+        ),
+        (
+            "Apply(G(_, _), f) == G(f, 1)\nF(f) == Apply(Without, f)",
+            BOTH,
+        ),
+        (
+            "",
+            "print LET First(f) == f[1] IN First(jobs).payload + First(running).token;",
+        ),
     ] {
         for specializes in [false, true] {
             let compilation = compile(definitions, statements, specializes);
-            let rust = compilation.rust().unwrap_or_else(|| panic!("{}", compilation.report(false)));
+            let rust = compilation
+                .rust()
+                .unwrap_or_else(|| panic!("{}", compilation.report(false)));
             let has_both = rust.contains("pub payload: i64") && rust.contains("pub token: i64");
-            assert_eq!(has_both, specializes, "{definitions}\n{}", compilation.types().unwrap());
+            assert_eq!(
+                has_both,
+                specializes,
+                "{definitions}\n{}",
+                compilation.types().unwrap()
+            );
         }
     }
 }

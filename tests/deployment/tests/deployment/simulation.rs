@@ -5,10 +5,10 @@ use std::io;
 use std::panic::catch_unwind;
 use std::time::Duration;
 
+use mpcal_check::Interpreted;
 use mpcal_check::simulation::{
     self, Failure, Fault, Faults, Run, SimulatedCluster, Simulation, Trigger, World,
 };
-use mpcal_check::Interpreted;
 use mpcal_compiler::{Compilation, Options, Source};
 use mpcal_runtime::standard::ClientHandle;
 use mpcal_runtime::value::{Data, Value};

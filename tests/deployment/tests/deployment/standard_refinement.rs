@@ -3,13 +3,14 @@
 //! Each resource must pass with a large budget. A weaker resource, or one that exceeds the budget, must fail.
 
 use std::collections::BTreeMap;
-use std::future::{pending, ready, Ready};
+use std::future::{Ready, pending, ready};
 use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use mpcal_check::kit::{RefinementSummary, RefinementTest, RefinementViolation};
 use mpcal_compiler::{Compilation, Options, Source};
+use mpcal_runtime::MappingMacro;
 use mpcal_runtime::host::{self, Listener};
 use mpcal_runtime::resource::{
     Delivery, Dummy, FailureDetector, FailureDetectorConfig, MailboxConfig, Mailboxes, Monitor,
@@ -19,7 +20,6 @@ use mpcal_runtime::standard::{
     LossyMailboxes, NoCrash, Own, ReliableMailboxes, RequestQueue, Service,
 };
 use mpcal_runtime::wal::{Wal, WalConfig};
-use mpcal_runtime::MappingMacro;
 
 use self::model::*;
 

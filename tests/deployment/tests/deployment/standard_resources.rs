@@ -2,12 +2,12 @@
 
 use std::future::pending;
 use std::io;
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use mpcal_check::simulation::{self, Fault, Faults};
-use mpcal_runtime::conformance::{check, commit, Behaviour, Source, Subject};
+use mpcal_runtime::conformance::{Behaviour, Source, Subject, check, commit};
 use mpcal_runtime::host;
 use mpcal_runtime::resource::{AnswerError, Delivery, Durable, MailboxConfig, Mailboxes, Shared};
 use mpcal_runtime::standard::{

@@ -18,7 +18,7 @@ use mpcal_runtime::{Abort, Identity, MappingMacro, Node};
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
-use crate::warnings::{Warnings, LIMIT};
+use crate::warnings::{LIMIT, Warnings};
 
 mod old {
     mpcal_runtime::include_model!("ledger_old");

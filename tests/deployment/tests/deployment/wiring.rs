@@ -1,11 +1,11 @@
 //! Generated nodes: default resources, the program's own bindings, placement, restarts and the simulator.
 
 use std::future::pending;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 use mpcal_check::simulation::{self, Faults, Simulation};
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::deploy::{BindContext, Cluster, NodeSpec, Variable};
@@ -13,7 +13,7 @@ use mpcal_runtime::resource::{Delivery, Durable, Mailboxes, Shared};
 use mpcal_runtime::standard::LossyLink;
 use mpcal_runtime::value::{Atom, Function, Seq, Set};
 use mpcal_runtime::wal::{Wal, WalConfig};
-use mpcal_runtime::{host, MappingMacro, Section, StepResult};
+use mpcal_runtime::{MappingMacro, Section, StepResult, host};
 use tokio::time::timeout;
 
 use self::locks::RequestsKind::{Acquire, Release};

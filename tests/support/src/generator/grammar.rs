@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::types::{split_word, Substitution, Type};
+use super::types::{Substitution, Type, split_word};
 use crate::RandomSource;
 
 /// The operators that a fuzzer allows, by the type of their result.

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use anyhow::{Context, Result};
 use serde::Deserialize;
 
-use super::model::{read_lossy, Model};
+use super::model::{Model, read_lossy};
 use super::patch;
 use super::session::Session;
 use crate::corpus::inputs::{KAFKA_SPECS, PINGCAP_SPECS, RAFT_SPECS};

@@ -10,10 +10,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 use std::{env, thread};
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use mpcal_test_support::java;
 
-use super::model::{read_lossy, Model};
+use super::model::{Model, read_lossy};
 use super::outcome::{Outcome, Report, Verdict};
 use crate::cluster::cpu_time;
 use crate::corpus::inputs::{COMMUNITY, LIBRARY, OVERRIDES, RECENT_JAR, TLA_MC};
@@ -197,7 +197,7 @@ impl Checkers {
                 return Ok(Outcome {
                     is_cached: true,
                     ..cached
-                })
+                });
             }
             _ => {}
         }
@@ -338,7 +338,7 @@ impl Checkers {
             match child.try_wait()? {
                 Some(status) => break Some(status),
                 None if start.elapsed() >= limit => {
-                    break child.kill().and_then(|()| child.wait()).map(|_| None)?
+                    break child.kill().and_then(|()| child.wait()).map(|_| None)?;
                 }
                 // The interval keeps the error of the measured time below one percent, or one millisecond.
                 None => thread::sleep(

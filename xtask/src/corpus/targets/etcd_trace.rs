@@ -3,13 +3,13 @@
 
 use std::fs;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
 use super::checkers::Jvm;
-use super::model::{read_lossy, Model};
+use super::model::{Model, read_lossy};
 use super::outcome::Verdict;
-use super::session::{print_list, Row, Session};
+use super::session::{Row, Session, print_list};
 use super::speed::{provenance, ratio};
 use crate::corpus::inputs::RAFT;
 

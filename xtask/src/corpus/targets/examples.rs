@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::checkers::Jvm;
 use super::model::Model;
 use super::outcome::{Outcome, Verdict};
-use super::session::{files_below, print_list, Row, Session};
+use super::session::{Row, Session, files_below, print_list};
 use crate::corpus::inputs::EXAMPLES;
 
 /// The models that may miss the target, as (name, the argument for the exception).

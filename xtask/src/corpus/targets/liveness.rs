@@ -12,8 +12,8 @@ use anyhow::{Context, Result};
 use super::checkers::Jvm;
 use super::examples;
 use super::model::read_lossy;
-use super::session::{print_list, Row, Session};
-use super::speed::{provenance, ratio, MIN_TLC_SECONDS};
+use super::session::{Row, Session, print_list};
+use super::speed::{MIN_TLC_SECONDS, provenance, ratio};
 use crate::compare_tlc::median;
 use crate::repository::peak_bytes;
 

@@ -6,7 +6,7 @@ use super::catalog::Catalog;
 use super::checkers::Jvm;
 use super::outcome::Verdict;
 use super::ratios::Ratios;
-use super::session::{print_list, Row, Session};
+use super::session::{Row, Session, print_list};
 use super::speed::provenance;
 
 /// The specification that has a target for memory.

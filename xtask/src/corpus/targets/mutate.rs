@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use super::tokens::{tokens, Token};
+use super::tokens::{Token, tokens};
 
 /// The replacements of single tokens.
 const SWAPS: [(&str, &[&str]); 29] = [

@@ -8,14 +8,14 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 
 use super::checkers::Jvm;
 use super::examples;
-use super::model::{read_lossy, Model};
-use super::mutate::{mutations, Mutation};
+use super::model::{Model, read_lossy};
+use super::mutate::{Mutation, mutations};
 use super::outcome::Verdict;
-use super::session::{print_list, Row, Session};
+use super::session::{Row, Session, print_list};
 use crate::repository::root;
 
 /// The time within which TLC must check a model for the model to be mutated.

@@ -10,8 +10,8 @@ use anyhow::{Context, Result};
 use serde_json::Value;
 
 use super::outcome::Outcome;
-use super::session::{print_list, Row, Session};
-use crate::compare_tlc::{median, CASES};
+use super::session::{Row, Session, print_list};
+use crate::compare_tlc::{CASES, median};
 use crate::corpus::inputs::PGO;
 use crate::repository::{entries, examples, models, root};
 

@@ -2,9 +2,9 @@
 
 use std::ops::Range;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 
-use super::tokens::{tokens, Token};
+use super::tokens::{Token, tokens};
 
 /// Replaces the tokens `from` in the body of a top-level definition. Returns `Err` unless they occur there once.
 pub(super) fn replace_tokens(

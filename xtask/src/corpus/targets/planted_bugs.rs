@@ -2,10 +2,10 @@
 
 use std::fs;
 
-use anyhow::{ensure, Result};
+use anyhow::{Result, ensure};
 
-use super::model::{read_lossy, Model};
-use super::session::{print_list, Row, Session};
+use super::model::{Model, read_lossy};
+use super::session::{Row, Session, print_list};
 use super::simulation::Simulation;
 use crate::compare_tlc::median;
 use crate::repository::{copy_libraries, root};

@@ -3,12 +3,12 @@
 use std::fs;
 use std::path::Path;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 
-use super::model::{read_lossy, Model};
+use super::model::{Model, read_lossy};
 use super::patch;
 use super::ratios::Ratios;
-use super::session::{print_list, Row, Session};
+use super::session::{Row, Session, print_list};
 use crate::repository::{copy_libraries, root};
 
 /// Each model below `examples`, with the constants that replace those of its configuration.

@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::Result;
 
 use super::checkers::Jvm;
-use super::model::{read_lossy, Model};
+use super::model::{Model, read_lossy};
 use super::outcome::{Outcome, ReportedState};
 use super::patch;
 use super::session::Session;

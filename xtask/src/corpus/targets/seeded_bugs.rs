@@ -11,7 +11,7 @@ use anyhow::Result;
 use super::catalog::Catalog;
 use super::model::Model;
 use super::ratios::Ratios;
-use super::session::{print_list, Row, Session};
+use super::session::{Row, Session, print_list};
 use super::simulation::Simulation;
 use super::speed::provenance;
 use crate::compare_tlc::median;

@@ -7,10 +7,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 use std::{fs, process, thread};
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 
 use super::checkers::Checkers;
-use super::model::{read_lossy, Model};
+use super::model::{Model, read_lossy};
 use crate::repository::{cargo, entries, root, run};
 
 // A doc comment would replace the description of the command that flattens these options.

@@ -1,11 +1,11 @@
 //! The steps `speed` and `large`: time whole processes with one worker on the models of tlaplus/Examples.
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{Context, Result, ensure};
 
 use super::checkers::Jvm;
 use super::examples;
 use super::outcome::Outcome;
-use super::session::{print_list, Row, Session};
+use super::session::{Row, Session, print_list};
 use crate::compare_tlc::median;
 
 /// The time that TLC must take on a model for the model to count.

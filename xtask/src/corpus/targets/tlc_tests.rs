@@ -11,9 +11,9 @@ use anyhow::Result;
 
 use super::checkers::Jvm;
 use super::junit::{self, JunitTest};
-use super::model::{read_lossy, Model};
+use super::model::{Model, read_lossy};
 use super::outcome::Verdict;
-use super::session::{files_below, print_list, Row, Session};
+use super::session::{Row, Session, files_below, print_list};
 use crate::corpus::inputs::TLAPLUS;
 
 const PROJECT: &str = "tlatools/org.lamport.tlatools";
@@ -34,16 +34,36 @@ const TAUTOLOGY: &str = "the property is a tautology, which TLC reports as an er
 /// The cases in which the checker deliberately differs from TLC: the name, the checker's verdict, and the reason. Any
 /// other verdict on such a case is still wrong.
 const DIFFERENCES: &[(&str, Verdict, &str)] = &[
-    ("EmptyOrderOfSolutions.tla -deadlock", Verdict::Success, TAUTOLOGY),
-    ("Github819.tla -config Github819.tla -deadlock", Verdict::Success, TAUTOLOGY),
-    ("RandomElementXandY.tla -deadlock", Verdict::Success, RANDOM_VERDICT),
-    ("RandomElementXandY.tla -deadlock", Verdict::Safety, RANDOM_VERDICT),
+    (
+        "EmptyOrderOfSolutions.tla -deadlock",
+        Verdict::Success,
+        TAUTOLOGY,
+    ),
+    (
+        "Github819.tla -config Github819.tla -deadlock",
+        Verdict::Success,
+        TAUTOLOGY,
+    ),
+    (
+        "RandomElementXandY.tla -deadlock",
+        Verdict::Success,
+        RANDOM_VERDICT,
+    ),
+    (
+        "RandomElementXandY.tla -deadlock",
+        Verdict::Safety,
+        RANDOM_VERDICT,
+    ),
     (
         "examples/ewd687a/MCEWD687a.tla -lncheck final -deadlock",
         Verdict::Liveness,
         "TLC's test expects this violation; with a recent copy of Graphs, TLC fails to enumerate Seq(S) instead",
     ),
-    ("Github742.tla -deadlock", Verdict::Success, "the formula exceeds TLC's limit on disjunctive normal forms"),
+    (
+        "Github742.tla -deadlock",
+        Verdict::Success,
+        "the formula exceeds TLC's limit on disjunctive normal forms",
+    ),
     (
         "Github696.tla -deadlock",
         Verdict::Success,

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result};
-use mpcal_test_support::{java, Process};
+use mpcal_test_support::{Process, java};
 
 use super::outcome::Outcome;
 use crate::repository::root;

@@ -5,8 +5,8 @@
 //! so one with endless variety cannot crowd out the others.
 
 use fastrand::Rng;
-use mpcal_eval::sampling::combine;
 use mpcal_eval::Abstraction;
+use mpcal_eval::sampling::combine;
 
 use super::cells::{Cells, Tournament};
 use super::origin::Origin;

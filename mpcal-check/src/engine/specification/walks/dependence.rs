@@ -6,7 +6,7 @@ use mpcal_eval::library::name_if_effectful;
 use mpcal_eval::spec::{Spec, Term, TermKind};
 use mpcal_values::Value;
 
-use crate::engine::specification::{terms, SpecificationContext};
+use crate::engine::specification::{SpecificationContext, terms};
 
 /// The inputs of the steps and checks of a specification, apart from random operators.
 #[derive(Clone, Copy, PartialEq, Eq)]

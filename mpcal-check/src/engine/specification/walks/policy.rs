@@ -11,7 +11,7 @@
 use std::ops::Range;
 
 use fastrand::Rng;
-use mpcal_eval::sampling::{ArmRecord, Bias, ChoicePath, ACTOR_COUNT, SITE_COUNT};
+use mpcal_eval::sampling::{ACTOR_COUNT, ArmRecord, Bias, ChoicePath, SITE_COUNT};
 
 /// The penalty of a step that should wait until hardly any other is enabled.
 pub(super) const STARVED: u8 = 12;

@@ -6,17 +6,17 @@ use std::time::Duration;
 
 use fastrand::Rng;
 use foldhash::HashSet;
-use mpcal_eval::sampling::{combine, ArmRecord};
 use mpcal_eval::Evaluator;
+use mpcal_eval::sampling::{ArmRecord, combine};
 use mpcal_values::EvalError;
 use parking_lot::Mutex;
 
 use super::walker::{Fault, Finding, Walk, Walker};
 use crate::engine::specification::Specification;
 use crate::model::system::System;
+use crate::search::SearchOptions;
 use crate::search::limits::{Deadline, Phase, Progress, ProgressReporter};
 use crate::search::walks::{InitialSample, Walks};
-use crate::search::SearchOptions;
 
 /// The number of steps between two checks of the limits.
 const CHECK_INTERVAL: u64 = 16;

@@ -13,7 +13,7 @@ use mpcal_eval::sampling::{ChoicePath, Guide};
 use mpcal_values::EvalError;
 
 use super::lasso;
-use super::script::{edit, TOLERANCE};
+use super::script::{TOLERANCE, edit};
 use super::session::{Lane, Session};
 use super::walker::{Fault, Finding, Walk, Walker};
 use crate::search::limits::ProgressReporter;

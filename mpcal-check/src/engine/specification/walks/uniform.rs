@@ -3,11 +3,11 @@
 //! TLC splits the next-state relation into actions, and tries them in a random order. It checks every successor of the
 //! first enabled action, and takes one of those at random. With `-generate`, it computes only one.
 
-use mpcal_eval::sampling::{shuffled, ChoicePath, Request};
+use mpcal_eval::sampling::{ChoicePath, Request, shuffled};
 
 use super::session::Lane;
 use super::walker::{Fault, Finding, Outcome, Walk};
-use super::{lasso, WalkSink};
+use super::{WalkSink, lasso};
 
 /// The options of TLC's simulation.
 pub(super) struct TlcWalks<'s> {

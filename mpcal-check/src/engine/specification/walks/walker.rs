@@ -7,18 +7,18 @@ mod expansion;
 mod imitations;
 
 use std::iter::once;
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
-use mpcal_eval::sampling::{combine, ChoicePath, Guide, Request};
 use mpcal_eval::Abstraction;
 use mpcal_eval::Evaluator;
+use mpcal_eval::sampling::{ChoicePath, Guide, Request, combine};
 use mpcal_values::EvalError;
 
 use self::imitations::Imitations;
-use super::{lasso, Dependence};
-use crate::engine::specification::worker::SpecificationWorker;
+use super::{Dependence, lasso};
 use crate::engine::specification::Specification;
+use crate::engine::specification::worker::SpecificationWorker;
 use crate::model::report::State;
 use crate::model::system::{Action, Failure, StateStatus, System, Worker};
 

@@ -2,8 +2,8 @@
 
 use std::io;
 
-use super::page::{columns, corrupt, unpack_group, Key, Page, GROUP, PAGE};
 use super::BehaviourGraph;
+use super::page::{GROUP, Key, PAGE, Page, columns, corrupt, unpack_group};
 use crate::collections::packed::Column;
 
 /// Whether the graph keeps exact successors, the labels, and the number of pages.

@@ -7,7 +7,7 @@
 use std::io;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
-use super::page::{columns, keys, Key, Page, PAGE};
+use super::page::{Key, PAGE, Page, columns, keys};
 use super::{BehaviourGraph, Storage};
 use crate::collections::packed::Column;
 use crate::collections::table::prefetch_index;

@@ -6,10 +6,10 @@ use std::io;
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::page::{
-    columns, corrupt, unpack_group, Page, EXPANDED, GROUP, MAY_STUTTER, MUST_MOVE, PAGE,
-};
 use super::BehaviourGraph;
+use super::page::{
+    EXPANDED, GROUP, MAY_STUTTER, MUST_MOVE, PAGE, Page, columns, corrupt, unpack_group,
+};
 use crate::collections::packed::Column;
 use crate::search::liveness::state_set::StateSet;
 use crate::store::blob::{BlobCache, BlobStore, Bytes};

@@ -1,14 +1,14 @@
 //! Tests that the verdict of a liveness check does not depend on threads, spilling, periodic checks or checkpoints.
 
 use std::path::Path;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use fastrand::Rng;
 
-use crate::liveness::{violated, Formula, Property};
-use crate::search::test_system::{trace, TestSystem, STEP};
-use crate::{check, Checkpoint, Error, Graph, Limits, Report, SearchOptions, Spill, Verdict};
+use crate::liveness::{Formula, Property, violated};
+use crate::search::test_system::{STEP, TestSystem, trace};
+use crate::{Checkpoint, Error, Graph, Limits, Report, SearchOptions, Spill, Verdict, check};
 
 fn options(threads: usize, memory: Option<u64>, directory: &Path) -> SearchOptions {
     let spill = memory.map(|memory| Spill {
@@ -41,11 +41,7 @@ fn run(system: &TestSystem, formula: &Formula, options: &SearchOptions) -> Repor
 /// dial `n` and is weakly fair. Predicate `n` says that dial `n` is at 0.
 fn dials(size: u32) -> (TestSystem, Arc<AtomicU64>) {
     let (count, position) = (Arc::<AtomicU64>::default(), move |n, state| {
-        if n == 0 {
-            state % size
-        } else {
-            state / size
-        }
+        if n == 0 { state % size } else { state / size }
     });
     let counter = count.clone();
     let mut system = TestSystem::new(move |state| {

@@ -11,13 +11,13 @@ use std::rc::Rc;
 
 use super::super::expr::ExprText;
 use super::super::lookahead::assigned_variables;
-use super::super::marks::{harmless, Expansion};
-use super::super::pretty::{self, group, INDENT};
+use super::super::marks::{Expansion, harmless};
+use super::super::pretty::{self, INDENT, group};
 use super::super::stage::StagingEnv;
-use super::term::{names_in, Name, Term};
 use super::Folder;
+use super::term::{Name, Term, names_in};
 use crate::base::symbol::Symbol;
-use crate::ir::alpha_rename::free::{bound_by, free_names, FreeName};
+use crate::ir::alpha_rename::free::{FreeName, bound_by, free_names};
 use crate::ir::normal::Step;
 use crate::ir::resolved::{BoundId, Expr, ExprKind};
 

@@ -4,13 +4,13 @@
 
 use std::collections::HashSet;
 
-use super::super::expr::{except, update, ExprText};
+use super::super::expr::{ExprText, except, update};
 use super::super::lookahead::assigned_variables;
 use super::super::marks::Mark;
 use super::super::merge::is_name_or_literal;
-use super::super::pretty::{self, group, INDENT};
+use super::super::pretty::{self, INDENT, group};
 use super::super::stage::StagingEnv;
-use super::sequence::{chain, compose, Item};
+use super::sequence::{Item, chain, compose};
 use super::term::{Name, Term};
 use super::{Encoding, Folder};
 use crate::ir::alpha_rename::free::FreeName;

@@ -10,7 +10,7 @@ use std::collections::{HashMap, VecDeque};
 use std::fmt;
 use std::rc::Rc;
 
-use super::super::pretty::{self, flat, group, hang, INDENT, LINE};
+use super::super::pretty::{self, INDENT, LINE, flat, group, hang};
 use super::super::stage::Stager;
 use crate::base::symbol::Symbol;
 

@@ -10,7 +10,7 @@ use std::collections::HashMap;
 
 use super::super::instantiate::{Instantiation, YieldTarget};
 use super::super::lookahead::{assigned_variables, mentions};
-use super::super::marks::{harmless, quote, Expansion, Mark};
+use super::super::marks::{Expansion, Mark, harmless, quote};
 use super::super::merge::is_name_or_literal;
 use super::super::strictness::may_fail;
 use super::{Lowerer, TargetLanguage, VariableMap};

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::ops::Range;
 
-use super::super::marks::{harmless, quote, Expansion, Mark};
+use super::super::marks::{Expansion, Mark, harmless, quote};
 use super::Lowerer;
 use crate::ir::normal::Step;
 use crate::ir::regions::{RegionId, RegionKind};

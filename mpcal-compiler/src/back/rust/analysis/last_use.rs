@@ -128,11 +128,13 @@ pub(crate) fn updated_fields<'e>(
     }
     let mut new = Vec::new();
     for update in updates {
-        let [PathStep::Field(field)
-        | PathStep::Index(Expr {
-            kind: ExprKind::Str(field),
-            ..
-        })] = &update.path[..]
+        let [
+            PathStep::Field(field)
+            | PathStep::Index(Expr {
+                kind: ExprKind::Str(field),
+                ..
+            }),
+        ] = &update.path[..]
         else {
             return None;
         };

@@ -9,7 +9,7 @@ use crate::base::edition::Edition;
 use crate::ir::normal::Normal;
 use crate::ir::production;
 use crate::ir::resolved::{ExprKind, Model};
-use crate::ir::types::{Record, Tag, Type, MAX_DEPTH};
+use crate::ir::types::{MAX_DEPTH, Record, Tag, Type};
 use crate::middle::infer::Types;
 use crate::middle::strictness::code_of;
 

@@ -172,11 +172,13 @@ pub(crate) fn match_key_removal<'e>(
     bindings: &'e [Binding],
     body: &'e Expr,
 ) -> Option<(&'e Expr, &'e Expr)> {
-    let [Binding {
-        set,
-        names,
-        tuple: false,
-    }] = bindings
+    let [
+        Binding {
+            set,
+            names,
+            tuple: false,
+        },
+    ] = bindings
     else {
         return None;
     };

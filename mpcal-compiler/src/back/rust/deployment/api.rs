@@ -7,9 +7,9 @@ use proc_macro2::{Ident, TokenStream};
 use quote::{format_ident, quote};
 
 use super::{Instance, Slot, ValueParameter};
+use crate::back::rust::Emitter;
 use crate::back::rust::name_allocator::NameSet;
 use crate::back::rust::names::{ident, snake};
-use crate::back::rust::Emitter;
 use crate::ir::standard::Kind;
 use crate::ir::types::Type;
 
@@ -163,8 +163,9 @@ impl Emitter<'_> {
         let binding = &requests.binding;
         let [requests, replies] =
             [requests, replies].map(|slot| self.model.variable(slot.parameter).name);
-        let doc =
-            format!(" Binds `{requests}` and `{replies}` to separate queues, instead of pairing them in a client.");
+        let doc = format!(
+            " Binds `{requests}` and `{replies}` to separate queues, instead of pairing them in a client."
+        );
         quote! {
             #[doc = #doc]
             #[must_use]
@@ -181,7 +182,9 @@ impl Emitter<'_> {
         let t = self.stored_type(value.parameter);
         let parameter = self.model.variable(value.parameter).name;
         let process = instance.process.name;
-        let doc = format!(" Replaces the argument `{parameter}` of each process `{process}`, given the process's id.");
+        let doc = format!(
+            " Replaces the argument `{parameter}` of each process `{process}`, given the process's id."
+        );
         quote! {
             #[doc = #doc]
             #[must_use]

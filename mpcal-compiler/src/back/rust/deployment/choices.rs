@@ -4,9 +4,9 @@ use proc_macro2::TokenStream;
 use quote::quote;
 
 use super::Instance;
+use crate::back::rust::Emitter;
 use crate::back::rust::name_allocator::NameSet;
 use crate::back::rust::names::{ident, snake};
-use crate::back::rust::Emitter;
 use crate::ir::resolved::VariableId;
 
 impl Emitter<'_> {

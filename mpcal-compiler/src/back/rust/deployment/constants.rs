@@ -10,8 +10,8 @@ use quote::quote;
 
 use crate::back::rust::code::{Code, Scope};
 use crate::back::rust::constants::ConstantField;
-use crate::back::rust::expression::{rust, Rust};
-use crate::back::rust::{production, Emitter};
+use crate::back::rust::expression::{Rust, rust};
+use crate::back::rust::{Emitter, production};
 use crate::ir::resolved::{ConstantId, OperatorId};
 use crate::ir::types::{Tag, Type};
 

@@ -9,14 +9,14 @@ use std::collections::HashSet;
 use proc_macro2::{Group, Ident, TokenStream, TokenTree};
 use quote::quote;
 
-use super::{uses, Instance, Slot};
+use super::{Instance, Slot, uses};
 use crate::back::rust::code::{GlobalAccess, Scope};
 use crate::back::rust::environment::VariableField;
-use crate::back::rust::expression::{rust, TemplatePart};
+use crate::back::rust::expression::{TemplatePart, rust};
 use crate::back::rust::macro_globals::globals_of;
 use crate::back::rust::name_allocator::NameSet;
 use crate::back::rust::names::ident;
-use crate::back::rust::{production, Emitter};
+use crate::back::rust::{Emitter, production};
 use crate::ir::normal::Normal;
 use crate::ir::resolved::{Argument, Expr, ExprKind, Model, VariableId};
 use crate::ir::standard::Kind;

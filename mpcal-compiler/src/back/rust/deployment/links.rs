@@ -10,7 +10,7 @@ use quote::quote;
 
 use super::{Instance, Slot};
 use crate::back::rust::expression::rust;
-use crate::back::rust::{production, Emitter};
+use crate::back::rust::{Emitter, production};
 use crate::ir::resolved::{Expr, ExprKind, Initial};
 use crate::ir::storage::inboxes::InboxPattern;
 use crate::ir::types::Type;

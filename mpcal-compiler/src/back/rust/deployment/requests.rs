@@ -4,10 +4,10 @@ use proc_macro2::TokenStream;
 use quote::quote;
 
 use super::{Instance, Slot};
+use crate::back::rust::Emitter;
 use crate::back::rust::code::{Code, ValueCategory};
 use crate::back::rust::expression::rust;
-use crate::back::rust::Emitter;
-use crate::ir::requests::{indices, overlap, RequestSets};
+use crate::ir::requests::{RequestSets, indices, overlap};
 use crate::ir::resolved::ExprKind;
 use crate::ir::standard::Kind;
 use crate::ir::storage::{Delivery, ParameterStorage};

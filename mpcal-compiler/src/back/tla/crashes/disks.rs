@@ -10,8 +10,8 @@
 //!   logs of one sender apart. Two further actions return the oldest message to its queue, or lose all that remain.
 
 use super::links::Cuts;
-use super::{function, union, CrashPrinter, Entries, DISK_LOSS_ACTION};
-use crate::back::pluscal::pretty::{conditional, group, hang, FILL};
+use super::{CrashPrinter, DISK_LOSS_ACTION, Entries, function, union};
+use crate::back::pluscal::pretty::{FILL, conditional, group, hang};
 use crate::back::tla::formula::TlaFormula;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::VariableId;

@@ -5,7 +5,7 @@
 use std::collections::HashSet;
 
 use super::{CrashPrinter, Instance};
-use crate::back::pluscal::expr::{ExprPrinter, ExprText, ATOM};
+use crate::back::pluscal::expr::{ATOM, ExprPrinter, ExprText};
 use crate::back::pluscal::lower::LoweredAlgorithm;
 use crate::base::diagnostic::Diagnostic;
 use crate::base::symbol::Symbol;

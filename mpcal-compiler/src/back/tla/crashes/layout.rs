@@ -3,12 +3,12 @@
 //! They are TLA+ expressions over the model's constants, so one translation serves every configuration. A part is
 //! written `<<"x">>` for a whole variable, and `<<"x", i>>` for an entry or an inbox.
 
-use super::{union, union_over, CrashPrinter, Instance};
+use super::{CrashPrinter, Instance, union, union_over};
 use crate::back::pluscal::expr::ATOM;
-use crate::back::pluscal::pretty::{conditional, group, hang, list, FILL, LINE};
+use crate::back::pluscal::pretty::{FILL, LINE, conditional, group, hang, list};
+use crate::ir::storage::ProcessStorage;
 use crate::ir::storage::claims::{Claim, Part};
 use crate::ir::storage::inboxes::InboxPattern;
-use crate::ir::storage::ProcessStorage;
 
 /// A function that lists claims of a process, given the storage of all instances.
 type ClaimsOf<'a> = fn(&'a ProcessStorage<'a>, &[ProcessStorage<'a>]) -> Vec<Claim<'a, 'a>>;

@@ -4,8 +4,8 @@
 //! reached the receiver's node or, if a reliable receiver crashes, had been acknowledged. For a reliable link, it also
 //! chooses the finished senders that have `exited`, and so cannot send their unread messages again.
 
-use super::{function, union, union_over, CrashPrinter, Entries};
-use crate::back::pluscal::pretty::{conditional, group, hang, FILL};
+use super::{CrashPrinter, Entries, function, union, union_over};
+use crate::back::pluscal::pretty::{FILL, conditional, group, hang};
 use crate::back::tla::formula::TlaFormula;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::VariableId;

@@ -1,6 +1,6 @@
 //! The effect of a crash on the state of the node's processes: their labels, stacks and own variables.
 
-use super::{function, CrashPrinter, Instance};
+use super::{CrashPrinter, Instance, function};
 use crate::back::pluscal::expr::ExprPrinter;
 use crate::back::pluscal::pretty::{conditional, hang};
 use crate::back::tla::formula::TlaFormula;

@@ -1,12 +1,12 @@
 //! The [effect](CrashEffect) of a crash on each global variable, and the action `NodeRejoin`.
 
-use super::{function, union, union_over, CrashPrinter, Instance};
+use super::{CrashPrinter, Instance, function, union, union_over};
 use crate::back::pluscal::pretty::{conditional, hang};
 use crate::back::tla::formula::TlaFormula;
 use crate::ir::resolved::VariableId;
 use crate::ir::standard::Kind;
-use crate::ir::storage::crash::CrashEffect;
 use crate::ir::storage::ParameterStorage;
+use crate::ir::storage::crash::CrashEffect;
 
 impl CrashPrinter<'_> {
     /// Updates each global variable of which the node holds a volatile part.

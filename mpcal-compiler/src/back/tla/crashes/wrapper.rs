@@ -4,15 +4,15 @@
 //! therefore goes into a nested module. The outer module takes its actions, and defines `Next` and `Spec` with crashes,
 //! so a configuration needs no change.
 
-use super::{actions, free_name, Crashes};
+use super::{Crashes, actions, free_name};
 use crate::back::pluscal::control_flow::pc_varies;
 use crate::back::pluscal::lower::TargetLanguage;
-use crate::back::tla::{definitions, with_default_constant, Translator};
+use crate::back::tla::{Translator, definitions, with_default_constant};
 use crate::base::diagnostic::Diagnostics;
 use crate::base::source::{MappedText, Sources};
 use crate::ir::trees::Trees;
-use crate::syntax::ast::Module;
 use crate::syntax::File;
+use crate::syntax::ast::Module;
 
 /// Returns the text before and the text after the output of `pcal.trans`, or `None` if an error was reported.
 pub(crate) fn wrapper(

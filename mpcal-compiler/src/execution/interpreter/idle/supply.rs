@@ -8,13 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::sync::OnceLock;
 
-use mpcal_values::operators::{value_at, value_index_mut};
 use mpcal_values::Value;
+use mpcal_values::operators::{value_at, value_index_mut};
 
-use super::counter_uses::{CounterUses, Place};
 use super::Position;
+use super::counter_uses::{CounterUses, Place};
 use crate::base::source::Span;
-use crate::execution::interpreter::context::{part, EvalContext};
+use crate::execution::interpreter::context::{EvalContext, part};
 use crate::execution::interpreter::fault::{Eval, Fault};
 use crate::execution::interpreter::program::{Program, State, VariableLocation};
 use crate::execution::interpreter::section::{PathStop, Transition};

@@ -4,7 +4,7 @@ use mpcal_eval::processes::{Part, Statement};
 use mpcal_eval::spec::{Builtin, Term};
 use mpcal_values::Value;
 
-use super::layout::{left_behind, RETURN_LABEL};
+use super::layout::{RETURN_LABEL, left_behind};
 use super::statements::SectionLowering;
 use super::terms::{apply, builtin, literal, name, number, sequences, synthetic, value_of};
 use crate::base::source::Span;

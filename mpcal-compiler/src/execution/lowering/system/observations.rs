@@ -5,9 +5,9 @@ use std::collections::HashMap;
 use mpcal_eval::spec::{Binder, Builtin, ChoiceOrder, LocalId, Term, TermKind};
 use mpcal_values::Value;
 
-use super::layout::{ProcessVariable, StateLayout, CALLEE};
+use super::layout::{CALLEE, ProcessVariable, StateLayout};
 use super::terms::{apply, builtin, literal, name, number, sequences, synthetic, value_of};
-use crate::execution::interpreter::fault::{location, Fault};
+use crate::execution::interpreter::fault::{Fault, location};
 use crate::execution::interpreter::program::{Process, Program, VariableLocation};
 use crate::execution::lowering::lower::Lowering;
 use crate::ir::resolved::{Observation, VariableId};

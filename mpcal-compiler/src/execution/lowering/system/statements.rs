@@ -15,7 +15,7 @@ use crate::base::source::Span;
 use crate::execution::interpreter::fault::location;
 use crate::execution::interpreter::inputs::{Input, Inputs};
 use crate::execution::interpreter::program::{Process, Program, VariableLocation};
-use crate::execution::lowering::lower::{parameter, Lowering};
+use crate::execution::lowering::lower::{Lowering, parameter};
 use crate::ir::normal::{Block, End, Step};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, PathStep, VariableId};
 
@@ -138,7 +138,7 @@ impl<'l, 'p> SectionLowering<'l, 'p> {
                 Input::Variable(id)
                     if matches!(self.program.location(id), VariableLocation::Global(_)) =>
                 {
-                    continue
+                    continue;
                 }
                 Input::Variable(id) => self.variable(id, Vec::new()),
                 Input::MappedVariable => {

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use mpcal_values::operators::value_at;
 use mpcal_values::{Function, Seq, Value};
 
-use super::{entries_at, CrashState, Crashes};
+use super::{CrashState, Crashes, entries_at};
 use crate::execution::interpreter::context::part;
 use crate::ir::storage::crash::CrashEffect;
 

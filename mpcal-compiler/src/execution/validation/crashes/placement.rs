@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mpcal_values::operators::value_at;
 use mpcal_values::Value;
+use mpcal_values::operators::value_at;
 
-use super::{paths, Crashes};
+use super::{Crashes, paths};
 use crate::execution::interpreter::context::EvalContext;
 use crate::execution::interpreter::program::{Program, State};
 use crate::ir::resolved::VariableId;
-use crate::ir::storage::claims::{Claim, Part};
 use crate::ir::storage::ProcessStorage;
+use crate::ir::storage::claims::{Claim, Part};
 
 /// A variable, and the indices that select a part of it.
 pub(super) type Place = (VariableId, Vec<Value>);

@@ -2,10 +2,10 @@
 
 use std::borrow::Cow;
 
-use mpcal_values::steps::Access;
 use mpcal_values::Value;
+use mpcal_values::steps::Access;
 
-use super::{entries_at, CrashState, Crashes};
+use super::{CrashState, Crashes, entries_at};
 use crate::execution::interpreter::context::part;
 use crate::execution::interpreter::program::{Process, Program};
 use crate::execution::validation::accesses::ResolvedAccess;

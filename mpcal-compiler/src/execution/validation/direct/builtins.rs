@@ -3,7 +3,7 @@
 use mpcal_values::operators as rt;
 use mpcal_values::{Function, Seq, Value};
 
-use super::{sets, Declined, Direct, Meaning, Outcome};
+use super::{Declined, Direct, Meaning, Outcome, sets};
 use crate::base::operators::Op;
 use crate::ir::resolved::{Expr, ExprKind};
 

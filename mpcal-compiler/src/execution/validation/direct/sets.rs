@@ -88,11 +88,7 @@ pub(super) fn union(a: Set<Value>, b: Set<Value>) -> Set<Value> {
         let is_same = std::ptr::eq(a, b)
             || a.address()
                 .is_some_and(|address| Some(address) == b.address());
-        if is_same {
-            Ordering::Equal
-        } else {
-            a.cmp(b)
-        }
+        if is_same { Ordering::Equal } else { a.cmp(b) }
     };
     let mut both = large.clone();
     let mut others = large.iter().peekable();

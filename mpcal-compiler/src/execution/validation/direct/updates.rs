@@ -3,8 +3,8 @@
 //!
 //! The standard links are written this way. Evaluating each entry would make a step linear in the number of senders.
 
-use mpcal_values::operators as rt;
 use mpcal_values::Value;
+use mpcal_values::operators as rt;
 
 use super::builtins::{function, length};
 use super::{Declined, Direct, Meaning, Outcome};
@@ -50,11 +50,13 @@ impl<'e> Direct<'e> {
         body: &'e Expr,
     ) -> Outcome<Value> {
         let (
-            [Binding {
-                names,
-                tuple: false,
-                set,
-            }],
+            [
+                Binding {
+                    names,
+                    tuple: false,
+                    set,
+                },
+            ],
             ExprKind::If(test, yes, no),
         ) = (bindings, &body.kind)
         else {

@@ -7,7 +7,7 @@ use std::collections::{HashMap, HashSet};
 use crate::base::operators::{self, Op};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::front::modules::program::{bindings, EntityId, EntityKind, Program};
+use crate::front::modules::program::{EntityId, EntityKind, Program, bindings};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, Literal};
 
 /// A name whose value comes from other terms.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::paths::{Name, Paths};
 use crate::base::operators::Op;
 use crate::base::source::Span;
-use crate::ir::evaluation::{tolerates_unassigned, MAX_COMPARED_ITEMS};
+use crate::ir::evaluation::{MAX_COMPARED_ITEMS, tolerates_unassigned};
 use crate::ir::resolved::{Expr, ExprKind, VariableId};
 
 /// The way in which a statement or an operator uses a value.

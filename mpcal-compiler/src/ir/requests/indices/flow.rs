@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{is_enumeration, is_infinite, Domain, Origin, Reach};
+use super::{Domain, Origin, Reach, is_enumeration, is_infinite};
 use crate::base::operators::Op;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{End, Step};

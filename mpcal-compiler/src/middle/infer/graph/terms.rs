@@ -181,7 +181,7 @@ impl Graph {
         // A type without values is `Int`, so a lone `Nil` is an `Option` too. As an `Atom`, it could end up in a `Some`.
         let payload = match kinds.len() {
             0 if node.members.contains_key(&Kind::Model) => {
-                return Term::Link(solver.tag_row(placeholders))
+                return Term::Link(solver.tag_row(placeholders));
             }
             0 | 1 => kinds
                 .into_values()

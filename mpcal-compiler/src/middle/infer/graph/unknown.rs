@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::rules::Phase;
 use super::{Boundary, Form, Graph, Kind, MemberId, Part, Pin};
 use crate::base::symbol::Symbol;
-use crate::ir::types::{Tag, MAX_DEPTH};
+use crate::ir::types::{MAX_DEPTH, Tag};
 use crate::middle::infer::solve::{Constraint, TypeId};
 
 impl Graph {

@@ -7,9 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::spell;
 use crate::base::source::Span;
 use crate::ir::resolved::ExprKind;
-use crate::ir::types::{Record, Tag, Type, MAX_DEPTH};
-use crate::middle::infer::dispatch::{Dispatch, TagTest};
+use crate::ir::types::{MAX_DEPTH, Record, Tag, Type};
 use crate::middle::infer::Types;
+use crate::middle::infer::dispatch::{Dispatch, TagTest};
 
 /// The evidence that a type lacks a request.
 pub(super) struct Omission {

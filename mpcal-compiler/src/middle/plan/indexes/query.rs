@@ -13,7 +13,7 @@
 
 use crate::base::operators::Op;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition};
-use crate::ir::types::{Type, MAX_TUPLE};
+use crate::ir::types::{MAX_TUPLE, Type};
 use crate::middle::plan::build::set_of;
 use crate::middle::plan::terms::{
     as_attempt, builtin, children, conjuncts, is_name, is_same, mentions, node_count,

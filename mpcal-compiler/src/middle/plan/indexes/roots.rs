@@ -7,9 +7,9 @@ use std::collections::HashMap;
 
 use crate::ir::normal::{Normal, Step};
 use crate::ir::resolved::{Argument, BoundId, Expr, ExprKind, VariableId};
+use crate::middle::plan::Planner;
 use crate::middle::plan::listed_names::ListedNames;
 use crate::middle::plan::terms::is_path;
-use crate::middle::plan::Planner;
 use crate::middle::specialize::plain_parameters;
 use crate::syntax::annotations::keywords::UNINDEXED;
 

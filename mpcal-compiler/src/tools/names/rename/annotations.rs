@@ -1,9 +1,9 @@
 //! The uses of names in annotations, which are comments and so have no tokens.
 
-use super::{is_in_name, translation, Spelling, Use};
+use super::{Spelling, Use, is_in_name, translation};
 use crate::base::source::{Source, Span};
 use crate::syntax::annotations::keywords::{
-    Keyword, CONTRACT, GHOST, PIN, SMALL, TYPE, TYPE_ALIAS, UNINDEXED,
+    CONTRACT, GHOST, Keyword, PIN, SMALL, TYPE, TYPE_ALIAS, UNINDEXED,
 };
 use crate::tools::names::{Declaration, DeclarationId, Kind, NameCategory, Names};
 

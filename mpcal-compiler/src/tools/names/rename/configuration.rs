@@ -1,9 +1,9 @@
 //! The uses of names in a TLC configuration.
 
-use super::{annotations, translation, Spelling, Use};
+use super::{Spelling, Use, annotations, translation};
 use crate::base::operators;
 use crate::base::source::Source;
-use crate::front::configuration::{configured_names, ConfiguredName, NameScope};
+use crate::front::configuration::{ConfiguredName, NameScope, configured_names};
 use crate::tools::names::{DeclarationId, NameCategory, Names};
 
 /// The names that a configuration can use although no module declares them.

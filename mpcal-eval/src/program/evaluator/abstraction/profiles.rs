@@ -6,7 +6,7 @@
 //! permutation of named actors only permutes them.
 
 use super::{Abstraction, Evaluator, MAX_ACTORS};
-use crate::sampling::{combine, ACTOR_COUNT};
+use crate::sampling::{ACTOR_COUNT, combine};
 use crate::value::{Kind, Store, ValueId};
 
 /// The number of nested records and sequences that a profile looks into, and the number of fields of each record.

@@ -11,11 +11,11 @@ use openraft::storage::{IOFlushed, RaftLogStorage};
 use openraft::type_config::alias::{EntryOf, LogIdOf, PayloadOf, VoteOf};
 use openraft::{Entry, EntryPayload, LogIdOptionExt, LogState, RaftLogReader};
 use parking_lot::RwLock;
+use raft_log::RaftLog;
 use raft_log::api::raft_log_writer::RaftLogWriter;
 use raft_log::codeq::{Decode, Encode};
-use raft_log::RaftLog;
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 use tokio::sync::oneshot;
 
 use crate::{Put, Types};

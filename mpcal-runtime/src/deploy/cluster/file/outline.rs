@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use super::{error_at, Document};
+use super::{Document, error_at};
 use crate::deploy::cluster::{LostData, NodeSpec, ResourceSettings, Settings};
 use crate::deploy::error::Result;
 use crate::deploy::json;

@@ -76,7 +76,9 @@ impl AlsoAccept {
         } else if self.no_tls && self.tls.is_some() {
             Some("`also_accept` has both `tls` and `no_tls`: remove one")
         } else if own_epoch != 0 && self.secret_file.is_some() && self.secret_epoch.is_none() {
-            Some("the node's secret has an epoch, but the one in `also_accept` has none: add its `secret_epoch`, which may be 0")
+            Some(
+                "the node's secret has an epoch, but the one in `also_accept` has none: add its `secret_epoch`, which may be 0",
+            )
         } else if has_tls && self.tls.is_some() {
             Some(
                 "a node has only one certificate: remove `also_accept.tls`, and list any further authority in the \

@@ -56,7 +56,7 @@ pub(super) fn resolve_now(addresses: BTreeSet<&Address>) -> BTreeMap<Address, So
             match (&mut query).now_or_never() {
                 Some(found) => break found.map_err(|error| error.to_string()),
                 None if start.elapsed() >= RESOLVE_LIMIT => {
-                    break Err(format!("resolving {address} takes long"))
+                    break Err(format!("resolving {address} takes long"));
                 }
                 None => std::thread::sleep(Duration::from_millis(1)),
             }

@@ -4,18 +4,18 @@
 //! warning and grows instead. At a second limit, it drops its oldest values if nothing has ever read it, and otherwise
 //! holds the writer back again.
 
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use tokio::sync::Notify;
 use tokio::task::AbortHandle;
 
-use super::{output, Output, OutputReceiver};
+use super::{Output, OutputReceiver, output};
 use crate::base::error::{Abort, StepResult};
 use crate::host;
-use crate::resource::local::queue::{AnyQueue, QueueStaging};
 use crate::resource::Shared;
+use crate::resource::local::queue::{AnyQueue, QueueStaging};
 use crate::txn::cell::Cell;
 use crate::txn::mapping::{Durability, MappingMacro};
 use crate::txn::section::Section;

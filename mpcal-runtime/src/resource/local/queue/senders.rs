@@ -3,7 +3,7 @@
 use std::any::Any;
 use std::collections::btree_map::{BTreeMap, Entry};
 
-use super::{AnyQueue, QueueStaging, QueueState, LOCAL_SENDER};
+use super::{AnyQueue, LOCAL_SENDER, QueueStaging, QueueState};
 use crate::base::error::{Abort, StepResult};
 use crate::txn::wait_list::Awaits;
 

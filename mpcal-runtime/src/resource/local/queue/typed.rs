@@ -3,7 +3,7 @@
 use std::marker::PhantomData;
 use std::sync::Arc;
 
-use super::{new_buffer, AnyQueue};
+use super::{AnyQueue, new_buffer};
 use crate::base::error::StepResult;
 use crate::txn::section::Section;
 

@@ -7,11 +7,11 @@
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
 
-use futures_util::future::{join, OptionFuture};
+use futures_util::future::{OptionFuture, join};
 use tokio::sync::Semaphore;
 
-use super::{serve, serve_detector, FailureDetectorConfig, Monitor, MonitorState};
-use crate::host::{self, timeout, Address, Channels, Members, Stream, Warnings};
+use super::{FailureDetectorConfig, Monitor, MonitorState, serve, serve_detector};
+use crate::host::{self, Address, Channels, Members, Stream, Warnings, timeout};
 use crate::resource::net::mailbox::{Control, MailboxConfig};
 
 /// The channel of authenticated heartbeats. No variable has this name.

@@ -16,16 +16,16 @@ use std::time::{Duration, UNIX_EPOCH};
 use foca::{Foca, Identity, Notification, PostcardCodec, Runtime, Timer};
 use futures_util::future::join_all;
 use parking_lot::Mutex;
-use rand::rngs::StdRng;
 use rand::SeedableRng;
+use rand::rngs::StdRng;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
-use super::{FailureDetector, Shared, Suspicions, RESOLVE_TIME};
+use super::{FailureDetector, RESOLVE_TIME, Shared, Suspicions};
 use crate::host::{self, Address, DatagramSocket};
 use crate::resource::net::peers::Peers;
-use crate::resource::net::secret::datagrams::DatagramGuard;
 use crate::resource::net::secret::Secret;
+use crate::resource::net::secret::datagrams::DatagramGuard;
 use crate::value::Data;
 
 /// Settings for SWIM failure detection.

@@ -195,10 +195,10 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
+    use crate::MappingMacro;
     use crate::conformance::commit;
     use crate::host::{self, Address};
     use crate::value::Str;
-    use crate::MappingMacro;
 
     type Texts = Mailboxes<i64, Str>;
     type Builder = MailboxesBuilder<i64, Str>;

@@ -5,7 +5,7 @@
 //! a full inbox causes no head-of-line blocking for other mailboxes.
 
 use std::collections::BTreeMap;
-use std::future::{poll_fn, Future};
+use std::future::{Future, poll_fn};
 use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use tokio::io::AsyncWrite;
 use tokio::sync::OwnedMutexGuard;
 use tokio_util::codec::{FramedRead, LengthDelimitedCodec};
 
-use super::arrivals::{unserved, Arrivals, Destination};
+use super::arrivals::{Arrivals, Destination, unserved};
 use super::endpoint::Endpoint;
 use super::handshake::{ConnectionRole, Handshake};
 use super::inbox::SUPERSEDED;
@@ -29,8 +29,8 @@ use super::read_budget::ReadBudget;
 use super::schema::Translator;
 use super::session::ReceiverSession;
 use super::transport::{Reader, Writer};
-use super::wire::{self, violation, Frame, PeerInfo, ResumePoint};
-use crate::host::{now, sleep, PeerPosition, Sleep};
+use super::wire::{self, Frame, PeerInfo, ResumePoint, violation};
+use crate::host::{PeerPosition, Sleep, now, sleep};
 use crate::wal::FlushBarrier;
 
 /// The number of consumed, unacknowledged messages that triggers a write of an acknowledgement alone. It is low, because
@@ -472,10 +472,21 @@ impl<'n> Connection<'n> {
     fn handle(&mut self, frame: &[u8]) -> io::Result<()> {
         self.received = true;
         match wire::read(frame) {
-            Some(Frame::Message { to, sequence, payload, .. }) => self.arrivals(to)?.on_message(to, sequence, payload),
-            Some(Frame::Chunk { to, sequence, offset, total, content }) => {
-                self.arrivals(to)?.on_chunk(to, sequence, offset, total, content)
-            }
+            Some(Frame::Message {
+                to,
+                sequence,
+                payload,
+                ..
+            }) => self.arrivals(to)?.on_message(to, sequence, payload),
+            Some(Frame::Chunk {
+                to,
+                sequence,
+                offset,
+                total,
+                content,
+            }) => self
+                .arrivals(to)?
+                .on_chunk(to, sequence, offset, total, content),
             Some(Frame::Ack { mailbox, sequence }) => match &mut self.outgoing {
                 Some(outgoing) => outgoing.on_ack(mailbox, sequence),
                 None => Err(violation(format!(
@@ -483,8 +494,14 @@ impl<'n> Connection<'n> {
                 ))),
             },
             Some(Frame::ReceiptRequest { to, sequence }) => {
-                let incoming = self.incoming.as_mut().filter(|half| (to as usize) < half.acked.len());
-                incoming.ok_or_else(|| unserved(to))?.receipt_requests.insert(to, sequence);
+                let incoming = self
+                    .incoming
+                    .as_mut()
+                    .filter(|half| (to as usize) < half.acked.len());
+                incoming
+                    .ok_or_else(|| unserved(to))?
+                    .receipt_requests
+                    .insert(to, sequence);
                 Ok(())
             }
             Some(Frame::Receipt { mailbox, sequence }) => match &self.outgoing {
@@ -499,9 +516,14 @@ impl<'n> Connection<'n> {
                 }
                 Ok(())
             }
-            Some(Frame::Gap { arrived, acknowledged }) => Err(self.on_gap(arrived, acknowledged)),
+            Some(Frame::Gap {
+                arrived,
+                acknowledged,
+            }) => Err(self.on_gap(arrived, acknowledged)),
             Some(Frame::Heartbeat) => Ok(()),
-            _ => Err(violation("malformed or unexpected frame: expected a Message, Ack or Heartbeat frame")),
+            _ => Err(violation(
+                "malformed or unexpected frame: expected a Message, Ack or Heartbeat frame",
+            )),
         }
     }
 

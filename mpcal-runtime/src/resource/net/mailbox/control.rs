@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use bytes::{BufMut, BytesMut};
 use futures_util::StreamExt;
-use serde::de::DeserializeOwned;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::task::JoinSet;
 use tokio_util::codec::{FramedRead, LengthDelimitedCodec};
@@ -23,12 +23,12 @@ use super::handshake::{ConnectionRole, Handshake};
 use super::transport::{self, Reader, Transport, Writer};
 use super::types::MailboxTypes;
 use super::versions::{UpgradeOptions, Versions};
-use super::wire::{self, violation, PeerInfo};
+use super::wire::{self, PeerInfo, violation};
 use super::{Delivery, MailboxConfig};
 use crate::base::identity::Identity;
 use crate::host::{
-    self, timeout, Address, Boxed, HandshakeStage, Listener, Members, PendingHandshakes, Sleep,
-    Stream, Warnings,
+    self, Address, Boxed, HandshakeStage, Listener, Members, PendingHandshakes, Sleep, Stream,
+    Warnings, timeout,
 };
 
 /// The size in bytes of the largest message to the connecting node.
@@ -103,9 +103,9 @@ impl Control {
         known: Arc<Members>,
         config: MailboxConfig,
         handle: impl Fn(Self, SocketAddr, HandshakeStage) -> Boxed<io::Result<()>>
-            + Send
-            + Sync
-            + 'static,
+        + Send
+        + Sync
+        + 'static,
     ) {
         let channel = listener.channel_name().unwrap_or_default();
         let shared = Arc::new((channel, config, handle, Warnings::default()));
@@ -132,7 +132,7 @@ impl Control {
                                     &from.ip(),
                                     is_known,
                                     &error,
-                                )
+                                );
                             }
                         };
                     if let Err(error) = handle(control, from, reached).await {

@@ -4,15 +4,16 @@ use std::fmt::Display;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::panic::AssertUnwindSafe;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
-use futures_util::future::BoxFuture;
 use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::OwnedMutexGuard;
 use tokio::task::JoinSet;
 
+use super::MailboxConfig;
 use super::connection::Connection;
 use super::handshake::{ConnectionRole, Handshake};
 use super::inbox::Inbox;
@@ -20,20 +21,18 @@ use super::incarnations::{Incarnation, Incarnations};
 use super::inflow::Inflows;
 use super::link::{Link, Traffic};
 use super::meter::LinkMeter;
-use super::session::{ReceiverSession, Sessions, MAX_SESSIONS};
+use super::session::{MAX_SESSIONS, ReceiverSession, Sessions};
 use super::transport;
 use super::unread::UnreadBytes;
 use super::versions::Versions;
 use super::wire::{self, PeerInfo};
-use super::MailboxConfig;
 use crate::base::error::panic_text;
 use crate::host::{
-    self, sleep, timeout, HandshakeStage, Listener, Members, PendingHandshakes, Stream, Warnings,
+    self, HandshakeStage, Listener, Members, PendingHandshakes, Stream, Warnings, sleep, timeout,
 };
 
 /// The reason for refusing a node that a peer's name leads to, but that is not that peer.
-const WRONG_NODE: &str =
-    "a peer's name resolves to a node that hosts none of its mailboxes: if this persists, check the address book";
+const WRONG_NODE: &str = "a peer's name resolves to a node that hosts none of its mailboxes: if this persists, check the address book";
 
 /// This node's network endpoint for one set of mailboxes. It holds the state that all connections share, such as the
 /// local inboxes and the list of peers.
@@ -393,8 +392,9 @@ impl Endpoint {
                 ConnectionPermit::acquire(&self.accepted, self.config.max_connections)
             else {
                 let limit = self.config.max_connections;
-                let reason =
-                    format!("the accepting node is at its limit of {limit} connections: raise `max_connections`");
+                let reason = format!(
+                    "the accepting node is at its limit of {limit} connections: raise `max_connections`"
+                );
                 return Err(handshake.refuse(&reason).await);
             };
             handshake.warn_if_outdated(&from);
@@ -445,7 +445,7 @@ impl Endpoint {
                 return Err(
                     "handshake failed: a node with durable mailboxes sent no incarnation"
                         .to_owned(),
-                )
+                );
             }
         };
         let is_durable = self.incarnations.is_some();

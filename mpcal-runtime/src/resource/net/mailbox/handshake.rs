@@ -18,13 +18,13 @@ use futures_util::StreamExt;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 use tokio_util::codec::{FramedRead, LengthDelimitedCodec, LengthDelimitedCodecError};
 
-use super::mismatch::{key_of, select_key, Mismatch};
-use super::schema::{MessageSchema, Translator, MAX_SCHEMA};
+use super::mismatch::{Mismatch, key_of, select_key};
+use super::schema::{MAX_SCHEMA, MessageSchema, Translator};
 use super::transport::{self, Reader, Transport, Writer};
 use super::versions::{VersionInfo, Versions, WIRE_5_REFUSED};
-use super::wire::{self, violation, Frame, Nonce, PeerInfo, ResumePoint};
+use super::wire::{self, Frame, Nonce, PeerInfo, ResumePoint, violation};
 use super::{MailboxConfig, Secret};
-use crate::host::{log_warning, Admission};
+use crate::host::{Admission, log_warning};
 
 const OTHER_PROTOCOL: &str =
     "handshake failed: peer does not use the mailbox protocol: check its address";
@@ -239,8 +239,11 @@ impl<'c> Handshake<'c> {
         }
         let ours = self.config.delivery;
         let theirs = remote.delivery;
-        (ours != theirs)
-            .then(|| format!("one node uses {ours} delivery, the other {theirs}: set the same `delivery` on both"))
+        (ours != theirs).then(|| {
+            format!(
+                "one node uses {ours} delivery, the other {theirs}: set the same `delivery` on both"
+            )
+        })
     }
 
     /// Switches both directions to authenticated records, if both nodes have sent their [`PeerInfo`] and one of them

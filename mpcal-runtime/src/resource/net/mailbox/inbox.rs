@@ -4,12 +4,12 @@ use std::any::Any;
 use std::io;
 use std::sync::Arc;
 
+use super::MailboxConfig;
 use super::meter::LinkMeter;
 use super::session::{Arrival, ReceiverSession};
 use super::types::MailboxTypes;
 use super::unread::Charge;
 use super::wire::violation;
-use super::MailboxConfig;
 use crate::health::DropCause;
 use crate::resource::local::queue::AnyQueue;
 use crate::value::opaque::interning::with_interning;

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use super::persistence::MailboxWal;
 use crate::txn::cell::CellHeader;
 use crate::wal::{
-    name_in_use, ChangeEmitter, Entry, FlushBarrier, LoggedResource, ResourceContent, Wal,
+    ChangeEmitter, Entry, FlushBarrier, LoggedResource, ResourceContent, Wal, name_in_use,
 };
 
 /// The maximum number of peers for which a node stores a restart counter (epoch). The limit keeps these counters from

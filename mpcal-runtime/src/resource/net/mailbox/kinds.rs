@@ -64,7 +64,7 @@ fn find_union(schema: &Schema) -> Option<(Vec<Scalar>, &[Schema])> {
     for (_, field) in fields {
         match field {
             Schema::OneOf(variants) if variants.iter().all(is_constant) => {
-                return Some((prefix, variants))
+                return Some((prefix, variants));
             }
             Schema::Constant(_) => {}
             Schema::Bool | Schema::Int => prefix.push(Scalar::Varint),

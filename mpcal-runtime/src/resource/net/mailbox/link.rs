@@ -7,8 +7,8 @@
 use std::io;
 use std::net::IpAddr;
 use std::pin::Pin;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -16,7 +16,7 @@ use tokio::sync::Notify;
 
 use super::peer::Peer;
 use super::transport::{Reader, Transport, Writer};
-use crate::host::{sleep, Members, RESOLVE_INTERVAL};
+use crate::host::{Members, RESOLVE_INTERVAL, sleep};
 use crate::resource::local::waiters::Waiters;
 
 /// A remote node's entry in the address book. It is replaced when the node's address or mailboxes change.

@@ -12,8 +12,8 @@ mod progress;
 mod sending;
 mod synchronous;
 
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::task::{Context, Poll};
 
 use parking_lot::Mutex;
@@ -27,10 +27,10 @@ use super::erased::Write;
 use super::meter::LinkMeter;
 use super::notify::MailboxNotify;
 use super::payload::{
-    is_configured, BulkStage, ByteLimits, OversizePolicy, Payload, Transfer, LARGE,
+    BulkStage, ByteLimits, LARGE, OversizePolicy, Payload, Transfer, is_configured,
 };
 use super::persistence::{
-    MailboxStore, RecoveredMailbox, StoredMessages, Watermarks, LOCAL_SENDER,
+    LOCAL_SENDER, MailboxStore, RecoveredMailbox, StoredMessages, Watermarks,
 };
 use super::types::Outgoing;
 use super::wire;
@@ -44,8 +44,7 @@ use crate::txn::cell::{Cell, CellHeader, Decision};
 use crate::value::check_nesting;
 use crate::wal::{ChangeEmitter, Entry, FlushBarrier, LoggedResource, Wal};
 
-const OVERSIZE_REMEDY: &str =
-    "upgrade the receiver if it runs 0.1.3 or earlier, or else raise `max_frame` or `max_message` on both nodes";
+const OVERSIZE_REMEDY: &str = "upgrade the receiver if it runs 0.1.3 or earlier, or else raise `max_frame` or `max_message` on both nodes";
 
 /// The queue of outgoing messages for one remote mailbox.
 pub(super) struct Outbox {

@@ -2,8 +2,8 @@
 
 use bytes::{Bytes, BytesMut};
 
-use super::wire::{self, Frame};
 use super::MailboxConfig;
+use super::wire::{self, Frame};
 
 /// The size in bytes above which a message is encoded in the background if delivery is relaxed. A message of this size
 /// takes about 1 ms to encode.

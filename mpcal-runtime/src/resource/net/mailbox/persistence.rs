@@ -17,16 +17,16 @@
 use std::any::Any;
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 
 use super::types::MailboxTypes;
 use crate::value::opaque::renaming;
 use crate::wal::{
-    name_in_use, ChangeEmitter, Converter, Entry, LoggedResource, ResourceContent, ResourceTypes,
-    Wal,
+    ChangeEmitter, Converter, Entry, LoggedResource, ResourceContent, ResourceTypes, Wal,
+    name_in_use,
 };
 
 /// The sender id that marks a message in a durable mailbox as sent by this node itself, rather than by a remote node.

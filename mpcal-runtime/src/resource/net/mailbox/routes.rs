@@ -20,7 +20,7 @@ use super::meter::LinkMeter;
 use super::outbox::{DrainGoal, Outbox};
 use super::payload::ByteLimits;
 use super::peer::Peer;
-use super::persistence::{MailboxWal, RecoveredMailbox, LOCAL_SENDER};
+use super::persistence::{LOCAL_SENDER, MailboxWal, RecoveredMailbox};
 use super::types::MailboxTypes;
 use super::{Delivery, MailboxConfig};
 use crate::base::error::{Abort, Error, StepResult};

@@ -7,7 +7,7 @@
 
 mod projection;
 
-use mpcal_schema::{check_compatible, Type};
+use mpcal_schema::{Type, check_compatible};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 

@@ -6,10 +6,10 @@
 
 use std::sync::{Arc, OnceLock};
 
-use super::erased::{record_local_send, AnyMailboxes, Write};
+use super::Delivery;
+use super::erased::{AnyMailboxes, Write, record_local_send};
 use super::index::{AnyIndex, Index};
 use super::outbox::Outbox;
-use super::Delivery;
 use crate::base::error::{Abort, StepResult};
 use crate::health::DropCause;
 use crate::resource::local::queue::AnyQueue;

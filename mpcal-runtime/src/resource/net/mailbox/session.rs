@@ -5,8 +5,8 @@
 //! wake-ups and acknowledge. Each of these operations runs while the session's connection number is locked.
 
 use std::collections::VecDeque;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::task::Context;
 
 use parking_lot::Mutex;

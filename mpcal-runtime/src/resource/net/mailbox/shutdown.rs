@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use super::Delivery;
 use super::connection::ACK_DELAY;
 use super::erased::AnyMailboxes;
-use super::Delivery;
 use crate::host;
 use crate::value::Value;
 

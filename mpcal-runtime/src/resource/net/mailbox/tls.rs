@@ -20,7 +20,7 @@ use std::time::Duration;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use parking_lot::Mutex;
 use rustls::client::danger::ServerCertVerifier;
-use rustls::client::{verify_server_name, Resumption};
+use rustls::client::{Resumption, verify_server_name};
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
@@ -34,7 +34,7 @@ pub use self::marking::TlsMarking;
 pub use self::validity::TlsValidity;
 use self::verifier::Verifier;
 use crate::health::Problem;
-use crate::host::{self, log_warning, Address, Members, Stream, Warnings};
+use crate::host::{self, Address, Members, Stream, Warnings, log_warning};
 
 /// The shortest interval at which handshakes read the files again, so that a flood of connections costs few reads.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
@@ -412,7 +412,9 @@ impl Tls {
             return error;
         }
         let certificate = labels(self.0.paths.as_ref()).certificate;
-        let message = format!("the peer ended the TLS handshake: check that it uses TLS and accepts the {certificate}");
+        let message = format!(
+            "the peer ended the TLS handshake: check that it uses TLS and accepts the {certificate}"
+        );
         io::Error::new(error.kind(), message)
     }
 
@@ -644,11 +646,15 @@ fn describe(fault: &CertificateError, authority: &str, name: Option<&ServerName<
 fn describe_alert(alert: AlertDescription, certificate: &str) -> String {
     match alert {
         AlertDescription::CertificateExpired => {
-            format!("this node's {certificate} has expired or is not valid yet: renew it, or correct the clocks")
+            format!(
+                "this node's {certificate} has expired or is not valid yet: renew it, or correct the clocks"
+            )
         }
         // A bad signature means another authority of the same name.
         AlertDescription::UnknownCA | AlertDescription::DecryptError => {
-            format!("the peer does not trust the authority of this node's {certificate}: give all nodes the same authority")
+            format!(
+                "the peer does not trust the authority of this node's {certificate}: give all nodes the same authority"
+            )
         }
         _ => format!("check this node's {certificate}, and that the peer trusts its authority"),
     }

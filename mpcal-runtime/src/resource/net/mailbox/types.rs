@@ -3,13 +3,13 @@
 //! The rest of the mailboxes is compiled once, and calls these. A message is passed in a *slot*, which is an `Option` of
 //! its type.
 
-use std::any::{type_name, Any};
+use std::any::{Any, type_name};
 
 use super::index::AnyIndex;
 use super::payload::Encoder;
-use super::{wire, Message};
+use super::{Message, wire};
 use crate::base::encoding::{encode_exact, encoded_size};
-use crate::resource::local::queue::{message_in, new_buffer, NewBuffer};
+use crate::resource::local::queue::{NewBuffer, message_in, new_buffer};
 use crate::value::generated::probe_schema;
 use crate::value::{Data, Schema, Value};
 

@@ -2,8 +2,8 @@
 //!
 //! Relaxed delivery has no flow control, so the receiver bounds its memory by dropping messages.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::persistence::LOCAL_SENDER;
 use crate::resource::local::queue::MessageOrigin;

@@ -7,10 +7,10 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::MailboxConfig;
 use super::schema::{Fingerprint, MessageSchema};
 use super::types::MailboxTypes;
-use super::wire::{self, decode, encode, PeerInfo};
-use super::MailboxConfig;
+use super::wire::{self, PeerInfo, decode, encode};
 use crate::base::encoding::{decode_prefix, encode_into};
 use crate::host::Gate;
 use crate::resource::net::wire5::is_wire_5_allowed;
@@ -20,8 +20,7 @@ use crate::resource::net::wire5::is_wire_5_allowed;
 const WIRE_5: u64 = u64::from_be_bytes(*b"wire v5.");
 
 /// The reason for refusing a node of wire version 5. That node logs only the first 200 characters.
-pub(super) const WIRE_5_REFUSED: &str =
-    "one node uses wire version 5, which does not authenticate frames: upgrade \
+pub(super) const WIRE_5_REFUSED: &str = "one node uses wire version 5, which does not authenticate frames: upgrade \
     it, or during a rolling upgrade set `allow_wire_5` (or MPCAL_ALLOW_WIRE_5=1) on the newer node";
 
 impl MailboxConfig {
@@ -200,7 +199,9 @@ impl Versions {
             let remedy = match (&own.model_name, &peer.model_name) {
                 (Some(name), Some(other)) if name == other => {
                     if !own.accepts_other_versions && !peer.accepts_other_versions {
-                        Some("to upgrade node by node, set `accept_other_versions` on the newer node")
+                        Some(
+                            "to upgrade node by node, set `accept_other_versions` on the newer node",
+                        )
                     } else if own.fingerprint.is_none() || peer.fingerprint.is_none() {
                         Some("their messages have no schema to compare, so list one as compatible")
                     } else {

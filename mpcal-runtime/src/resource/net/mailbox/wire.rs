@@ -20,8 +20,8 @@ use bytes::{BufMut, BytesMut};
 use serde::{Deserialize, Serialize, Serializer};
 use tokio_util::codec::LengthDelimitedCodec;
 
-use super::incarnations::Incarnation;
 use super::Delivery;
+use super::incarnations::Incarnation;
 pub(super) use crate::base::encoding::{decode, encode, encode_bounded};
 use crate::base::encoding::{decode_borrowed, encode_into};
 use crate::base::identity::Identity;

@@ -17,7 +17,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::Secret;
-use crate::host::{log_warning, now, Warnings};
+use crate::host::{Warnings, log_warning, now};
 use crate::resource::net::credentials::Secrets;
 use crate::resource::net::wire5::is_wire_5_allowed;
 
@@ -157,7 +157,9 @@ impl DatagramGuard {
             touch(&mut self.warned, from, now + WARNING_PERIOD);
             let remedy = match self.allows_wire_5 {
                 true => "upgrade that node, then unset MPCAL_ALLOW_WIRE_5",
-                false => "they are dropped unless you set MPCAL_ALLOW_WIRE_5=1 during the rolling upgrade",
+                false => {
+                    "they are dropped unless you set MPCAL_ALLOW_WIRE_5=1 during the rolling upgrade"
+                }
             };
             log_warning(&format!(
                 "SWIM datagrams from {from} use wire version 5, which does not prevent replay: {remedy}"

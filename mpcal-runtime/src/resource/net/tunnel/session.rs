@@ -6,12 +6,12 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use tokio::sync::mpsc::{unbounded_channel, UnboundedReceiver, UnboundedSender};
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::coop::unconstrained;
-use tokio::task::{yield_now, JoinSet};
+use tokio::task::{JoinSet, yield_now};
 
-use super::stream::{Event, Packet, StreamState};
 use super::OpenRequest;
+use super::stream::{Event, Packet, StreamState};
 use crate::base::encoding::{decode_prefix, encode};
 use crate::host::{self, Channels, Stream, Warnings};
 use crate::resource::net::mailbox::Control;

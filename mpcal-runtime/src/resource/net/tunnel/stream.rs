@@ -7,8 +7,8 @@ use std::sync::Arc;
 use futures_util::future::join;
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
-use tokio::sync::mpsc::{unbounded_channel, UnboundedReceiver, UnboundedSender};
 use tokio::sync::Semaphore;
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use crate::host::Stream;
 
@@ -89,7 +89,7 @@ impl StreamState {
             (Event::Credit, _) if local.available_permits() < WINDOW => local.add_permits(CREDIT),
             (Event::End, _) => self.inbound = None,
             (Event::Open | Event::Data | Event::Credit, _) => {
-                return Err(io::ErrorKind::InvalidData.into())
+                return Err(io::ErrorKind::InvalidData.into());
             }
         }
         Ok(())

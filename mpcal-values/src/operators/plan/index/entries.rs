@@ -4,8 +4,8 @@
 //! too, or else at the next search. If the edit hands out a `&mut` to a value, the new key is looked up only then.
 
 use std::any::Any;
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 
 use smallvec::SmallVec;
 

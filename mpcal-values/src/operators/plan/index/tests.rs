@@ -1,9 +1,9 @@
 //! Tests of indexes against scans, across edits, commits and rollbacks.
 
 use super::*;
+use crate::Str;
 use crate::operators::add;
 use crate::operators::plan::{as_function, as_sequence, visit_count};
-use crate::Str;
 
 /// An owner and a deadline. A negative owner is excluded, and the greatest deadline has no key.
 type Lease = (i64, i64);

@@ -9,11 +9,11 @@ mod measurement;
 use std::sync::Arc;
 
 use mpcal_runtime::generated::Indexed;
-use mpcal_runtime::resource::{input, Family, Input, InputSender, Shared};
+use mpcal_runtime::resource::{Family, Input, InputSender, Shared, input};
 use mpcal_runtime::value::{Data, Slot, Value};
 use mpcal_runtime::{Archetype, MappingMacro, Outcome, Section, StepResult, Stepper};
 
-use self::measurement::{cpu_time, key, median, text, Result};
+use self::measurement::{Result, cpu_time, key, median, text};
 use self::model::*;
 
 mod model {
@@ -207,12 +207,14 @@ impl Cluster {
         // This request also tells the followers that the last put is committed.
         let get = Value::record([("type", text("get")), ("key", text(&key(0)))]);
         assert_eq!(cluster.call(&get)?, text("first"));
-        assert!(cluster
-            .variables
-            .sm
-            .load()
-            .values()
-            .all(|store| store.len() == key_count));
+        assert!(
+            cluster
+                .variables
+                .sm
+                .load()
+                .values()
+                .all(|store| store.len() == key_count)
+        );
         Ok(cluster)
     }
 }
@@ -237,7 +239,10 @@ fn main() -> Result<()> {
     }
 
     let [small, large] = times.map(median);
-    println!("with {KEY_COUNTS:?} keys, a put takes {small:.1} and {large:.1} µs of CPU time: {:.2} times as much", large / small);
+    println!(
+        "with {KEY_COUNTS:?} keys, a put takes {small:.1} and {large:.1} µs of CPU time: {:.2} times as much",
+        large / small
+    );
     assert!(
         large <= 2.0 * small,
         "the cost of a put grows with the keys"

@@ -3,7 +3,7 @@
 use futures_util::FutureExt;
 use mpcal_runtime::host::{Channels, Stream};
 use mpcal_runtime::resource::Secret;
-use tokio::io::{copy_bidirectional, AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, copy_bidirectional};
 
 use super::*;
 

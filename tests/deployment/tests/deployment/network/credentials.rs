@@ -10,7 +10,7 @@ use tempfile::TempDir;
 
 use super::tls::Authority;
 use super::*;
-use crate::warnings::{Warnings, LIMIT};
+use crate::warnings::{LIMIT, Warnings};
 
 const OLD: &str = "secret_file = 'old'";
 const NEW: &str = "secret_file = 'new'";

@@ -41,11 +41,12 @@ fn addresses_are_parsed_without_resolving_them() {
 async fn the_operating_system_resolves_names() {
     let port = listen("127.0.0.1:0").await;
     let name = address(&format!("localhost:{}", port.local_addr().unwrap().port()));
-    assert!(name
-        .resolve()
-        .await
-        .unwrap()
-        .contains(&port.local_addr().unwrap()));
+    assert!(
+        name.resolve()
+            .await
+            .unwrap()
+            .contains(&port.local_addr().unwrap())
+    );
 }
 
 #[test]
@@ -300,8 +301,7 @@ fn a_replicated_variable_follows_a_member_that_moves() {
 #[test]
 fn a_node_configuration_keeps_names_and_listens_where_it_is_told() {
     let parse = |head: &str| {
-        let mailboxes =
-            "[[mailbox]]\nindex = 1\naddress = 'first:7000'\n[[mailbox]]\nindex = 2\naddress = 'second:7000'";
+        let mailboxes = "[[mailbox]]\nindex = 1\naddress = 'first:7000'\n[[mailbox]]\nindex = 2\naddress = 'second:7000'";
         NodeConfig::<i64>::parse(&format!("{head}\n{mailboxes}"), "node.toml")
     };
     run(&mut calm(1), |world| async move {
@@ -384,7 +384,9 @@ fn two_spellings_of_an_address_in_an_address_book_are_reported() {
         assert_eq!(receive(&mut to, 1, SECOND).await, Some(7));
         Ok(())
     });
-    assert!(warnings
-        .text()
-        .contains("10.0.0.2:7000 and two:7000 are the same node"));
+    assert!(
+        warnings
+            .text()
+            .contains("10.0.0.2:7000 and two:7000 are the same node")
+    );
 }

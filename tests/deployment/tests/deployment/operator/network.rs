@@ -4,8 +4,8 @@
 //! node's address therefore forwards the connections, and can break them.
 
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::Result;
 use mpcal_runtime::host::{self, Listener, Stream};

@@ -10,14 +10,14 @@ use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{anyhow, Context, Result};
+use anyhow::{Context, Result, anyhow};
 use mpcal_runtime::deploy::{Cluster, RunningNode};
-use mpcal_runtime::host::{self, sleep, timeout, Access};
+use mpcal_runtime::host::{self, Access, sleep, timeout};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::task::JoinSet;
 
-use super::network::{behind, Network};
+use super::network::{Network, behind};
 
 pub(crate) mod bulletin {
     mpcal_runtime::include_model!("bulletin");

@@ -3,9 +3,9 @@
 //! A lasso needs a whole walk from an initial state. In an MPCal model, it may also need the step that ends all faults.
 //! That step is nearly always enabled, and hides every bug that needs a later fault, so the other walks avoid it.
 
-use super::{GuidedSearch, FIRST_STEPS, FRESH_STEPS};
-use crate::engine::specification::walks::walker::Finding;
+use super::{FIRST_STEPS, FRESH_STEPS, GuidedSearch};
 use crate::engine::specification::Specification;
+use crate::engine::specification::walks::walker::Finding;
 
 /// The share of the steps that belong to these walks.
 const STEP_PERCENT: u64 = 25;

@@ -8,8 +8,8 @@
 use std::sync::Arc;
 
 use fastrand::Rng;
-use mpcal_eval::sampling::{Guide, ACTOR_COUNT};
 use mpcal_eval::Abstraction;
+use mpcal_eval::sampling::{ACTOR_COUNT, Guide};
 
 use super::{GuidedSearch, Run};
 use crate::engine::specification::walks::cells::{Cells, Tournament};

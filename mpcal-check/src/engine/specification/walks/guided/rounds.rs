@@ -6,8 +6,8 @@
 use std::sync::Arc;
 
 use fastrand::Rng;
-use mpcal_eval::sampling::Guide;
 use mpcal_eval::Abstraction;
+use mpcal_eval::sampling::Guide;
 
 use super::{GuidedSearch, Run};
 use crate::engine::specification::walks::cells::{Cells, Tournament};

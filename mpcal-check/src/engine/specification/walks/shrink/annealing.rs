@@ -4,7 +4,7 @@
 //! restart that makes an election unnecessary, so this phase also inserts steps and accepts slightly longer walks.
 
 use fastrand::Rng;
-use mpcal_eval::sampling::{combine, ChoicePath, Guide};
+use mpcal_eval::sampling::{ChoicePath, Guide, combine};
 
 use super::{Shrinker, TOLERANCES};
 use crate::engine::specification::walks::script::{actors, edit};

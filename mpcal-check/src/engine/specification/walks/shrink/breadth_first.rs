@@ -5,8 +5,8 @@
 
 use std::hash::BuildHasher;
 
-use foldhash::quality::FixedState;
 use foldhash::HashSet;
+use foldhash::quality::FixedState;
 use mpcal_eval::sampling::ChoicePath;
 
 use super::Shrinker;

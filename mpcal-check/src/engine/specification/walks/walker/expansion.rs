@@ -1,7 +1,7 @@
 //! [`Expansion`], all the checked steps from one state.
 
-use mpcal_eval::sampling::Request;
 use mpcal_eval::ErrorKind;
+use mpcal_eval::sampling::Request;
 
 use super::{Fault, Step, Walk, Walker};
 

@@ -4,8 +4,8 @@
 
 use std::hash::BuildHasher;
 
-use foldhash::quality::FixedState;
 use foldhash::HashMap;
+use foldhash::quality::FixedState;
 use mpcal_eval::sampling::{ChoicePath, Guide};
 
 use super::{Fault, Step, Walk, Walker};

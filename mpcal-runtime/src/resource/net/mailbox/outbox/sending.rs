@@ -1,18 +1,18 @@
 //! The conversion of an outbox's messages to frames: whole if they fit in a frame, and otherwise in chunks.
 
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use bytes::{Bytes, BytesMut};
 
-use super::{Outbox, SendQueue, OVERSIZE_REMEDY};
+use super::{OVERSIZE_REMEDY, Outbox, SendQueue};
 use crate::health::DropCause;
 use crate::host::{log_warning, run_apart};
+use crate::resource::net::mailbox::Delivery;
 use crate::resource::net::mailbox::meter::Direction;
 use crate::resource::net::mailbox::payload::{BulkStage, Encoder, Payload, Transfer};
 use crate::resource::net::mailbox::schema::Translator;
 use crate::resource::net::mailbox::wire::{self, Frame};
-use crate::resource::net::mailbox::Delivery;
 use crate::wal::FlushBarrier;
 
 /// The result of asking an outbox to write its messages to a connection's output buffer. It tells the connection why

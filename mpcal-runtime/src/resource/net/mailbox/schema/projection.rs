@@ -1,6 +1,6 @@
 //! The projection of a message onto the fields that its receiver has.
 
-use mpcal_schema::{are_paired, Type};
+use mpcal_schema::{Type, are_paired};
 
 use crate::value::{Function, Schema, Value};
 use crate::wal::resolve::{entries, field, fits_exactly};
@@ -30,7 +30,7 @@ pub(super) fn project(writer: &Schema, reader: &Schema, value: &Value) -> Option
         let entry = match (entry_type(from, &key), entry_type(to, &key)) {
             (Some(from), Some(to)) => project(from, to, entry)?,
             (Some(_), None) if matches!((from, to), (Schema::Record(..), Schema::Record(..))) => {
-                continue
+                continue;
             }
             _ => entry.clone(),
         };

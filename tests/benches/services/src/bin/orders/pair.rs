@@ -9,7 +9,7 @@ use std::time::Instant;
 
 use tempfile::TempDir;
 
-use crate::{Result, BY_HAND, SIDE_VARIABLE};
+use crate::{BY_HAND, Result, SIDE_VARIABLE};
 
 /// The unit of the CPU times in `/proc`, which Linux fixes.
 const TICKS_PER_SECOND: f64 = 100.0;

@@ -2,8 +2,8 @@
 
 use mpcal_runtime::value::Value;
 
-use crate::measurement::{median, Result};
-use crate::server::{Server, BATCH_SIZE};
+use crate::measurement::{Result, median};
+use crate::server::{BATCH_SIZE, Server};
 
 /// The number of batches for each kind of step. The implementations take turns, so that noise affects them alike.
 pub const ROUND_COUNT: usize = 9;

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use mpcal_runtime::value::{Data, Value};
 
 use self::model::{Constants, Queue, QueueHandle, QueueParameters};
-use crate::comparison::{batches, Comparison, Row};
-use crate::measurement::{key, text, Result};
-use crate::server::{Generated, Message, BATCH_SIZE};
+use crate::comparison::{Comparison, Row, batches};
+use crate::measurement::{Result, key, text};
+use crate::server::{BATCH_SIZE, Generated, Message};
 
 mod model {
     mpcal_runtime::include_model!("jobs");

@@ -7,7 +7,7 @@ use mpcal_runtime::deploy::{self, Cluster, Deployment, RunningCluster};
 use mpcal_runtime::standard::CheckedClient;
 use mpcal_runtime::value::Data;
 
-use crate::measurement::{cpu_time, Result};
+use crate::measurement::{Result, cpu_time};
 use crate::server::{Message, TICK};
 
 /// Fills a node through its client, stops it, and times its restart. The reply to `query` must survive that.

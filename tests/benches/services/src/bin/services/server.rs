@@ -7,12 +7,12 @@ use std::future::Future;
 use std::pin::Pin;
 use std::time::Duration;
 
-use mpcal_runtime::resource::{input, output, Input, InputSender, Output, OutputReceiver};
+use mpcal_runtime::resource::{Input, InputSender, Output, OutputReceiver, input, output};
 use mpcal_runtime::value::{Data, Eval, Value};
 use mpcal_runtime::{Archetype, Driver, Progress};
 use tokio::sync::mpsc;
 
-use crate::measurement::{cpu_time, Result};
+use crate::measurement::{Result, cpu_time};
 
 /// The maximum number of requests that are queued at once.
 pub const BATCH_SIZE: usize = 1000;

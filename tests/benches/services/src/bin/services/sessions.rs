@@ -7,9 +7,9 @@ use mpcal_runtime::standard::Countdown;
 use mpcal_runtime::value::{Atom, Data, Value};
 
 use self::model::{Constants, Store, StoreHandle, StoreParameters};
-use crate::comparison::{batches, Comparison, Row};
-use crate::measurement::{key, text, Result};
-use crate::server::{Generated, Message, BATCH_SIZE, TICK};
+use crate::comparison::{Comparison, Row, batches};
+use crate::measurement::{Result, key, text};
+use crate::server::{BATCH_SIZE, Generated, Message, TICK};
 
 mod model {
     mpcal_runtime::include_model!("sessions");
