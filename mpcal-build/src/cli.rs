@@ -177,7 +177,6 @@ enum Exit {
 }
 
 /// Runs the `mpcal-build` command with the arguments of the current process, and returns its exit code.
-#[must_use]
 pub fn main() -> ExitCode {
     run(None)
 }
@@ -185,7 +184,6 @@ pub fn main() -> ExitCode {
 /// Runs the `mpcal-build` command, like [`main`], in an executable that contains a model's generated code.
 ///
 /// `verify --compiled` builds such an executable, whose `main` calls this function.
-#[must_use]
 pub fn main_with(linked: &Linked) -> ExitCode {
     run(Some(linked))
 }

@@ -170,10 +170,10 @@ pub(crate) fn outside_subscript(spec: &Spec) -> Vec<&str> {
                 is_listed[index] = true;
             } else if let TermKind::Builtin(Builtin::Tuple, items) = &term.kind {
                 pending.extend(items);
-            } else if let TermKind::Call(id, _) = term.kind {
-                if !std::mem::replace(&mut is_entered[id.0 as usize], true) {
-                    pending.push(&spec.definitions[id.0 as usize].body);
-                }
+            } else if let TermKind::Call(id, _) = term.kind
+                && !std::mem::replace(&mut is_entered[id.0 as usize], true)
+            {
+                pending.push(&spec.definitions[id.0 as usize].body);
             }
         }
 

@@ -50,13 +50,13 @@ impl AddressBook {
         self.needed_at.insert(id, now);
 
         let earlier = self.heard.insert(id, (address.clone(), now));
-        if earlier.is_none_or(|(earlier, _)| earlier != *address) {
-            if let Ok(address) = address.as_str().parse() {
-                if self.configured.get(&id) != Some(&address) {
-                    self.allow_replacement(id);
-                }
-                self.assign(id, address);
+        if earlier.is_none_or(|(earlier, _)| earlier != *address)
+            && let Ok(address) = address.as_str().parse()
+        {
+            if self.configured.get(&id) != Some(&address) {
+                self.allow_replacement(id);
             }
+            self.assign(id, address);
         }
     }
 

@@ -83,11 +83,13 @@ impl Differ<'_> {
         if removed == 0 && inserted.is_empty() {
             return;
         }
-        if let Some(Change::Splice(variable, path, start, count, items)) = self.out.last_mut() {
-            if *variable == self.variable && *path == self.path && *start + items.len() == at {
-                *count += removed;
-                return items.extend(inserted);
-            }
+        if let Some(Change::Splice(variable, path, start, count, items)) = self.out.last_mut()
+            && *variable == self.variable
+            && *path == self.path
+            && *start + items.len() == at
+        {
+            *count += removed;
+            return items.extend(inserted);
         }
         self.out.push(Change::Splice(
             self.variable,

@@ -142,7 +142,7 @@ async fn join_clients(clients: &mut JoinSet<()>) -> Result<()> {
 /// Prints the throughput once a second, unless `quiet`. Runs until it is cancelled.
 async fn print_progress(counters: &BenchCounters, quiet: bool) {
     let mut before = 0;
-    for second in 1.. {
+    for second in 1..=u64::MAX {
         sleep(PROGRESS_INTERVAL).await;
         let now = counters.commands.load(Ordering::Relaxed);
         if !quiet {

@@ -61,10 +61,10 @@ pub(crate) async fn run(arguments: &server_arguments::Server) -> Result<()> {
 
 /// Removes the name of the model's step from a resource's error, which is meant for the operator.
 fn without_step(error: Error) -> anyhow::Error {
-    if let Error::In { cause, .. } = &error {
-        if let Error::Resource(problem) = &**cause {
-            return anyhow::Error::msg(problem.clone());
-        }
+    if let Error::In { cause, .. } = &error
+        && let Error::Resource(problem) = &**cause
+    {
+        return anyhow::Error::msg(problem.clone());
     }
     error.into()
 }

@@ -269,10 +269,10 @@ fn main() {
         .skip(1)
         .filter(|a| !a.starts_with('-'))
         .collect();
-    if let [open, path] = &arguments[..] {
-        if open == "open" {
-            opening(Path::new(path));
-        }
+    if let [open, path] = &arguments[..]
+        && open == "open"
+    {
+        opening(Path::new(path));
     }
     let runs = [
         ("functions", functions as fn()),

@@ -271,7 +271,9 @@ pub(crate) fn load(
             break;
         }
         let numbers = block
-            .chunks_exact(size_of::<u128>())
+            .as_chunks::<{ size_of::<u128>() }>()
+            .0
+            .iter()
             .map(bytemuck::pod_read_unaligned);
         let states: Vec<_> = numbers.map(VisitedEntry::from_checkpoint).collect();
         visited.add_all(&states);

@@ -83,8 +83,8 @@ impl<'m> CrashAnalysis<'m> {
                 .collect(),
             cache,
         };
-        for n in 0..analysis.steps.len() {
-            for &first in &logs.restarts[n] {
+        for (n, restarts) in logs.restarts[..analysis.steps.len()].iter().enumerate() {
+            for &first in restarts {
                 let lost = analysis
                     .crash_points(n, first)
                     .pop()

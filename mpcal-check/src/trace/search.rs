@@ -720,10 +720,9 @@ impl<'m> TraceSearch<'m> {
             if let Some(contents) = self.nodes[old]
                 .contents
                 .take_if(|_| old != self.furthest && !self.keeps_all)
+                && self.seen.get(&contents.key) == Some(&old)
             {
-                if self.seen.get(&contents.key) == Some(&old) {
-                    self.seen.remove(&contents.key);
-                }
+                self.seen.remove(&contents.key);
             }
             if old + 1 == self.nodes.len() {
                 break;

@@ -105,5 +105,5 @@ pub(crate) fn resolve(
     } else {
         Dialect::Tlc
     };
-    Some(spec).filter(|_| !out.has_errors())
+    (!out.has_errors()).then_some(spec)
 }

@@ -142,11 +142,11 @@ impl<'m> AlphaRenamer<'m> {
     fn rename_in_place(&mut self, e: &mut Expr) {
         self.model.renumber(e);
         let span = e.span;
-        if let Some(b) = FreeName::of(e).and_then(|f| self.substitutions.get(&f).copied()) {
-            if !matches!(e.kind, ExprKind::CallBound(..)) {
-                e.kind = ExprKind::Bound(b);
-                return;
-            }
+        if let Some(b) = FreeName::of(e).and_then(|f| self.substitutions.get(&f).copied())
+            && !matches!(e.kind, ExprKind::CallBound(..))
+        {
+            e.kind = ExprKind::Bound(b);
+            return;
         }
         match &mut e.kind {
             ExprKind::Bound(b) => *b = self.renamed.get(b).copied().unwrap_or(*b),

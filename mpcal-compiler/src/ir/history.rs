@@ -164,10 +164,12 @@ impl HistorySlice {
         for step in steps.into_iter().rev() {
             let has_effect =
                 matches!(step, Step::Read { parameter, .. } if self.is_mapped(*parameter));
-            if let Step::Let { bound, .. } | Step::Read { bound, .. } = step {
-                if sliced.contains(bound) && !live.contains(bound) && !has_effect {
-                    self.bounds.insert(*bound);
-                }
+            if let Step::Let { bound, .. } | Step::Read { bound, .. } = step
+                && sliced.contains(bound)
+                && !live.contains(bound)
+                && !has_effect
+            {
+                self.bounds.insert(*bound);
             }
 
             let uses = if self.contains(step) {

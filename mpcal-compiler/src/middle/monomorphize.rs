@@ -71,10 +71,11 @@ fn simplify_empty_collections(model: &mut Model, normal: &mut Normal) {
 fn find_polymorphic(model: &mut Model, normal: &mut Normal, types: &Types) -> Vec<OperatorId> {
     let mut uses: HashMap<OperatorId, usize> = HashMap::new();
     each_expr(model, normal, &mut |_, owner, e| {
-        if let ExprKind::Call(id, args) = &e.kind {
-            if owner != Some(*id) && !args.is_empty() {
-                *uses.entry(*id).or_default() += 1;
-            }
+        if let ExprKind::Call(id, args) = &e.kind
+            && owner != Some(*id)
+            && !args.is_empty()
+        {
+            *uses.entry(*id).or_default() += 1;
         }
     });
     let any = |id: &OperatorId| {
@@ -161,10 +162,10 @@ fn copy(model: &mut Model, id: OperatorId) -> OperatorId {
 }
 
 fn redirect_calls(e: &mut Expr, from: OperatorId, to: OperatorId) {
-    if let ExprKind::Call(id, _) = &mut e.kind {
-        if *id == from {
-            *id = to;
-        }
+    if let ExprKind::Call(id, _) = &mut e.kind
+        && *id == from
+    {
+        *id = to;
     }
     e.each_child_mut(&mut |child| redirect_calls(child, from, to));
 }

@@ -192,23 +192,22 @@ impl Specializer<'_> {
     }
 
     fn expr(&mut self, e: &mut Expr) {
-        if let ExprKind::Builtin(op, args) = &mut e.kind {
-            if let Some(by) = self.model.builtin_replacement(op, e.span) {
-                e.kind = ExprKind::Call(by, std::mem::take(args));
-            }
+        if let ExprKind::Builtin(op, args) = &mut e.kind
+            && let Some(by) = self.model.builtin_replacement(op, e.span)
+        {
+            e.kind = ExprKind::Call(by, std::mem::take(args));
         }
-        if let ExprKind::Constant(id) | ExprKind::CallConstant(id, _) = e.kind {
-            if let Some(by) = self.model.constants[id.index()]
+        if let ExprKind::Constant(id) | ExprKind::CallConstant(id, _) = e.kind
+            && let Some(by) = self.model.constants[id.index()]
                 .replaced
                 .filter(|_| self.model.is_closed)
-            {
-                let args = if let ExprKind::CallConstant(_, args) = &mut e.kind {
-                    std::mem::take(args)
-                } else {
-                    Vec::new()
-                };
-                e.kind = ExprKind::Call(by, args);
-            }
+        {
+            let args = if let ExprKind::CallConstant(_, args) = &mut e.kind {
+                std::mem::take(args)
+            } else {
+                Vec::new()
+            };
+            e.kind = ExprKind::Call(by, args);
         }
         if let ExprKind::Let(definitions, _) = &mut e.kind {
             definitions.retain(|d| !d.is_instance());
@@ -243,10 +242,10 @@ impl Specializer<'_> {
                 }
             }
             ExprKind::Index(f, i) => {
-                if let ExprKind::Call(id, args) = &f.kind {
-                    if let Some(applied) = self.apply_recursive(*id, args, i) {
-                        e.kind = applied;
-                    }
+                if let ExprKind::Call(id, args) = &f.kind
+                    && let Some(applied) = self.apply_recursive(*id, args, i)
+                {
+                    e.kind = applied;
                 }
             }
             _ => {}

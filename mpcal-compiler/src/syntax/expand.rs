@@ -133,26 +133,26 @@ impl Expander<'_, '_> {
     fn stmt(&mut self, stmt: &mut Stmt) {
         inner_mut(stmt).into_iter().for_each(|s| self.stmt(s));
 
-        if let StmtKind::Macro(name, args) = &mut stmt.kind {
-            if !self.imported.contains(&name.text) {
-                let name = name.clone();
-                let args = std::mem::take(args);
-                stmt.expands = self.macros.get(&name.text).map(|m| {
-                    let arguments = m
-                        .parameters
-                        .iter()
-                        .zip(&args)
-                        .map(|(p, a)| (p.text, a.span))
-                        .collect();
-                    Box::new(MacroUse {
-                        name: name.text,
-                        declaration: m.whole,
-                        arguments,
-                    })
-                });
-                stmt.kind = self.expansion(&name, args);
-                move_label_inside(stmt);
-            }
+        if let StmtKind::Macro(name, args) = &mut stmt.kind
+            && !self.imported.contains(&name.text)
+        {
+            let name = name.clone();
+            let args = std::mem::take(args);
+            stmt.expands = self.macros.get(&name.text).map(|m| {
+                let arguments = m
+                    .parameters
+                    .iter()
+                    .zip(&args)
+                    .map(|(p, a)| (p.text, a.span))
+                    .collect();
+                Box::new(MacroUse {
+                    name: name.text,
+                    declaration: m.whole,
+                    arguments,
+                })
+            });
+            stmt.kind = self.expansion(&name, args);
+            move_label_inside(stmt);
         }
         move_label_to_loop(stmt);
     }
@@ -204,10 +204,10 @@ impl Expander<'_, '_> {
 
 /// Moves the label of a block to its first statement, unless that statement has a label already.
 fn move_label_inside(stmt: &mut Stmt) {
-    if let StmtKind::Block(body) = &mut stmt.kind {
-        if let Some(first) = body.first_mut().filter(|first| first.label.is_none()) {
-            first.label = stmt.label.take();
-        }
+    if let StmtKind::Block(body) = &mut stmt.kind
+        && let Some(first) = body.first_mut().filter(|first| first.label.is_none())
+    {
+        first.label = stmt.label.take();
     }
 }
 

@@ -243,7 +243,8 @@ impl Conversion<'_> {
             let spans = roles::tests_of_buffer(&bodies, link).into_iter();
             spans.map(|span| (link.variable, describe(span)))
         });
-        Some(tests.collect()).filter(|_| !self.out.has_errors())
+        let tests = tests.collect();
+        (!self.out.has_errors()).then_some(tests)
     }
 
     /// Returns a copy of the original named `copy`, or `Some(None)` if the check can instantiate the original itself.

@@ -426,10 +426,10 @@ impl<'s> Compiler<'s> {
             {
                 return None;
             }
-            if let Some((callee, _)) = self.callee(function) {
-                if let TermKind::Function(binders, value) = &callee.body.term.kind {
-                    break (callee, binders, value);
-                }
+            if let Some((callee, _)) = self.callee(function)
+                && let TermKind::Function(binders, value) = &callee.body.term.kind
+            {
+                break (callee, binders, value);
             }
             function = self.unfold(function, Level::Temporal)?;
         };

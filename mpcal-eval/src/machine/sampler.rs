@@ -339,10 +339,11 @@ impl Machine {
         }
 
         if count > MAX_PENALIZED {
-            if let Some((_, Choice { index, .. })) = self.imitated_choice(site) {
-                if index < count && take(self, index)? {
-                    return Ok(true);
-                }
+            if let Some((_, Choice { index, .. })) = self.imitated_choice(site)
+                && index < count
+                && take(self, index)?
+            {
+                return Ok(true);
             }
             if let Some(seed) = self.boundary_seed(site) {
                 let index = boundary_index(count - 1, &mut fastrand::Rng::with_seed(seed));

@@ -147,12 +147,11 @@ impl Canonicalizer {
         mut writes: &[(u32, ValueId)],
     ) -> u128 {
         // The end of the faults only disables steps, so the loaded state has all behaviours of this successor.
-        if let [(slot, ValueId::TRUE)] = *writes {
-            if reduction.fault_flag == Some(slot as usize)
-                && self.entries[slot as usize].value == ValueId::FALSE
-            {
-                writes = &[];
-            }
+        if let [(slot, ValueId::TRUE)] = *writes
+            && reduction.fault_flag == Some(slot as usize)
+            && self.entries[slot as usize].value == ValueId::FALSE
+        {
+            writes = &[];
         }
 
         self.write(reduction, m, writes.iter().copied());

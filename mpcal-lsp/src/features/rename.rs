@@ -296,10 +296,10 @@ fn related(snapshot: &Snapshot, mut ids: Vec<DeclarationId>) -> Option<Vec<Decla
         next += 1;
         for span in names.mentions_of(id) {
             for m in names.at(span.start).iter().filter(|m| m.span == span) {
-                if let Meaning::Declared(other) = m.meaning {
-                    if !ids.contains(&other) {
-                        ids.push(other);
-                    }
+                if let Meaning::Declared(other) = m.meaning
+                    && !ids.contains(&other)
+                {
+                    ids.push(other);
                 }
             }
         }

@@ -455,14 +455,14 @@ impl<'p> Executor<'_, 'p> {
                 .try_fold(path, |path, item| self.unchanged(item, &scope, path));
         }
 
-        if let (TermKind::Variable(index), Some(current)) = (&term.kind, &self.encoder.current) {
-            if path.next[*index].is_none() {
-                path.next[*index] = Some(current[*index].clone());
+        if let (TermKind::Variable(index), Some(current)) = (&term.kind, &self.encoder.current)
+            && path.next[*index].is_none()
+        {
+            path.next[*index] = Some(current[*index].clone());
 
-                // A lemma with `ENABLED` may read this copy, and must then be proved for each step that changes it.
-                self.encoder.reads.insert(*index);
-                return Some(path);
-            }
+            // A lemma with `ENABLED` may read this copy, and must then be proved for each step that changes it.
+            self.encoder.reads.insert(*index);
+            return Some(path);
         }
 
         let guard = self.on(&mut path, term.location, |encoder| {

@@ -49,10 +49,8 @@ impl Engine<'_> {
                 let mut parts: Vec<_> = resisting.iter_mut().map(Obligation::take_first).collect();
                 parts.retain(|part| !self.is_cached(part));
                 parts = self.discharge(parts, schedule.second);
-                if !is_large {
-                    if let Some(open) = self.refute(&parts, &mut searches, confirm) {
-                        return Some(open);
-                    }
+                if !is_large && let Some(open) = self.refute(&parts, &mut searches, confirm) {
+                    return Some(open);
                 }
 
                 hard.extend(parts);

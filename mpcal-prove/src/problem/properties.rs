@@ -28,11 +28,11 @@ impl<'p> Property<'p> {
             is_initial: true,
             formula: &entry.term,
         };
-        if let TermKind::Builtin(Builtin::Always, step) = &entry.term.kind {
-            if let TermKind::Builtin(Builtin::ActionOrStutter, operands) = &step[0].kind {
-                property.is_initial = false;
-                property.formula = &operands[0];
-            }
+        if let TermKind::Builtin(Builtin::Always, step) = &entry.term.kind
+            && let TermKind::Builtin(Builtin::ActionOrStutter, operands) = &step[0].kind
+        {
+            property.is_initial = false;
+            property.formula = &operands[0];
         }
         property
     }

@@ -34,10 +34,10 @@ fn visit(term: &mut Term) {
         restrict(binders, body);
     } else if let TermKind::Choose(binder, body, _) = &mut term.kind {
         restrict(std::slice::from_mut(&mut **binder), body);
-    } else if let TermKind::ForAll(binders, body) = &mut term.kind {
-        if let TermKind::Builtin(Builtin::Implies, sides) = &body.kind {
-            restrict(binders, &sides[0]);
-        }
+    } else if let TermKind::ForAll(binders, body) = &mut term.kind
+        && let TermKind::Builtin(Builtin::Implies, sides) = &body.kind
+    {
+        restrict(binders, &sides[0]);
     }
 }
 

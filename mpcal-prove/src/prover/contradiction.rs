@@ -72,13 +72,12 @@ impl Prover<'_> {
         }
 
         // The prover itself assumes that a model value is outside a set.
-        if let TermKind::Builtin(Builtin::NotIn, operands) = &assumption.term.kind {
-            if let (TermKind::Literal(value), TermKind::Call(set, _)) =
+        if let TermKind::Builtin(Builtin::NotIn, operands) = &assumption.term.kind
+            && let (TermKind::Literal(value), TermKind::Call(set, _)) =
                 (&operands[0].kind, &operands[1].kind)
-            {
-                let set = &self.problem.spec.definitions[set.0 as usize].name;
-                return format!("{set} does not contain {value}");
-            }
+        {
+            let set = &self.problem.spec.definitions[set.0 as usize].name;
+            return format!("{set} does not contain {value}");
         }
         "an assumption about the constants".to_owned()
     }

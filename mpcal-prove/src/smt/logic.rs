@@ -228,10 +228,10 @@ impl Formula {
                 return if value { term } else { !term };
             }
         }
-        if self.sort() == Sort::Int {
-            if let Some(difference) = (self - other).as_int() {
-                return (difference == 0).into();
-            }
+        if self.sort() == Sort::Int
+            && let Some(difference) = (self - other).as_int()
+        {
+            return (difference == 0).into();
         }
 
         // This finds the key at which an updated function differs from the original.

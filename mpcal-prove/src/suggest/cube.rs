@@ -102,10 +102,8 @@ impl Cube {
                 pair.iter()
                     .all(|local| look_up(assignment, *local) == Some(element))
             });
-            if !has_clash {
-                if let Some(found) = self.satisfy(table, literals, states, assignment) {
-                    return Some(found);
-                }
+            if !has_clash && let Some(found) = self.satisfy(table, literals, states, assignment) {
+                return Some(found);
             }
             assignment.pop();
         }

@@ -148,10 +148,11 @@ impl Expression {
         for part in self.parts() {
             if let Self::Operation(Operator::Exists(local) | Operator::ForAll(local), _) = part {
                 bound.push(*local);
-            } else if let Self::Local(local) = part {
-                if !bound.contains(local) && !free.contains(local) {
-                    free.push(*local);
-                }
+            } else if let Self::Local(local) = part
+                && !bound.contains(local)
+                && !free.contains(local)
+            {
+                free.push(*local);
             }
         }
         free

@@ -258,10 +258,10 @@ impl<'s> Printer<'s> {
         }
 
         let function = self.operand(&operands[0], TIGHTEST);
-        if let Expression::Literal(Value::Str(field)) = &operands[1] {
-            if is_identifier(field) {
-                return (format!("{function}.{}", &**field), TIGHTEST);
-            }
+        if let Expression::Literal(Value::Str(field)) = &operands[1]
+            && is_identifier(field)
+        {
+            return (format!("{function}.{}", &**field), TIGHTEST);
         }
         (
             format!("{function}[{}]", self.operand(&operands[1], 1)),
@@ -287,10 +287,9 @@ impl<'s> Printer<'s> {
         // Adjacent quantifiers over the same set share it.
         if let (Some(rest), Expression::Operation(_, inner)) =
             (body.strip_prefix(symbol), &operands[1])
+            && inner[0] == operands[0]
         {
-            if inner[0] == operands[0] {
-                return format!("{symbol} {name},{rest}");
-            }
+            return format!("{symbol} {name},{rest}");
         }
         format!("{symbol} {name} \\in {set} :{BREAK}{body}")
     }

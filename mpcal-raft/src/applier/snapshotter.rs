@@ -221,26 +221,25 @@ impl<'a> Snapshotter<'a> {
 
         let index = snapshot.index;
         let exporter = self.applier.core.lock().await.backend.exporter();
-        if let Some(write) = exporter {
-            if !group
+        if let Some(write) = exporter
+            && !group
                 .with_files(move |files| files.has_export(index))
                 .await?
+        {
+            let started_at = host::now();
+            if let Some((error, _)) = self
+                .failed_export
+                .as_ref()
+                .filter(|(_, until)| started_at < *until)
             {
-                let started_at = host::now();
-                if let Some((error, _)) = self
-                    .failed_export
-                    .as_ref()
-                    .filter(|(_, until)| started_at < *until)
-                {
-                    return Err(error.clone());
-                }
-
-                let job_group = group.clone();
-                let result = group.pool.run_long(move || write(&job_group, index)).await;
-                group.report_snapshot(&result);
-                self.failed_export = result.clone().err().zip(Some(self.retry_time(started_at)));
-                result?;
+                return Err(error.clone());
             }
+
+            let job_group = group.clone();
+            let result = group.pool.run_long(move || write(&job_group, index)).await;
+            group.report_snapshot(&result);
+            self.failed_export = result.clone().err().zip(Some(self.retry_time(started_at)));
+            result?;
         }
 
         let kind = group.snapshots.header().kind;

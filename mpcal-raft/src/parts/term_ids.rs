@@ -226,10 +226,10 @@ where
     fn read(&mut self, section: &mut Section, id: &i64) -> StepResult<E> {
         loop {
             let mut envelope = self.inbox.read(section, id)?;
-            if let Some(mut append) = envelope.as_append() {
-                if self.ids.check(section, &mut append)? {
-                    self.checked = (append.cluster, append.term);
-                }
+            if let Some(mut append) = envelope.as_append()
+                && self.ids.check(section, &mut append)?
+            {
+                self.checked = (append.cluster, append.term);
             }
 
             // A snapshot carries no ids, so it counts as lost until an `AppendEntries` of its term has been checked. The

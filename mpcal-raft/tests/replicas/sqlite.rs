@@ -57,7 +57,7 @@ async fn write_until_killed(id: u64, addresses: &str) {
 
     let bodies = acknowledged(data, id).into_iter().map(|(body, _)| body);
     let last_key = bodies.filter(|body| body >> 32 == id).max();
-    for key in last_key.unwrap_or(id << 32).. {
+    for key in last_key.unwrap_or(id << 32)..=u64::MAX {
         acknowledge(
             key,
             replica

@@ -304,10 +304,10 @@ async fn enforce_failure(gatekeeper: Arc<Gatekeeper>) {
     gatekeeper.wait_until(|state| state.failure.is_some()).await;
     let failure = gatekeeper.state.lock().failure.clone();
 
-    if let (Some(failure), Ok(table)) = (failure, gatekeeper.table()) {
-        if let (Ok(()), Some(wal)) = (table.flushed().await, table.wal()) {
-            wal.halt(failure);
-        }
+    if let (Some(failure), Ok(table)) = (failure, gatekeeper.table())
+        && let (Ok(()), Some(wal)) = (table.flushed().await, table.wal())
+    {
+        wal.halt(failure);
     }
 }
 

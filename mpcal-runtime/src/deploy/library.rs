@@ -130,7 +130,6 @@ impl<'n> ResourceContext<'n> {
     /// The only other state must be the files in `snapshots` whose names are numbers. Such a file must never change, and
     /// must exist for as long as the log on disk refers to it.
     #[doc(hidden)]
-    #[must_use]
     pub fn include_in_backups(&self, snapshots: PathBuf) -> Box<dyn Fn(&Wal) + Send + Sync> {
         LibraryFiles::of(self.core).expect_log(self.directory(), snapshots)
     }

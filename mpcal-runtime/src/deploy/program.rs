@@ -59,7 +59,6 @@ impl<M: Wiring> Deployment<M> {
     ///
     /// # Panics
     /// Panics if called inside a tokio runtime.
-    #[must_use]
     pub fn main(&self) -> ExitCode {
         self.definition.main()
     }

@@ -522,14 +522,14 @@ impl Footprint {
     /// panic during validation, nothing is committed. After a later panic, all other cells are committed.
     pub(crate) fn commit(&mut self, marks: &mut FlushBarrier) -> StepResult<()> {
         // For a small section, taking the locks is cheaper than checking whether it is read-only.
-        if self.order.len() > LINEAR_SCAN_LIMIT {
-            if let Some(still_holds) = self.validate_read_only() {
-                return if still_holds {
-                    self.commit_reads(marks)
-                } else {
-                    Err(Abort::Conflict)
-                };
-            }
+        if self.order.len() > LINEAR_SCAN_LIMIT
+            && let Some(still_holds) = self.validate_read_only()
+        {
+            return if still_holds {
+                self.commit_reads(marks)
+            } else {
+                Err(Abort::Conflict)
+            };
         }
 
         self.sort();

@@ -330,10 +330,10 @@ impl CompactingStorage for LogFile {
 
     fn join_compaction(&mut self) -> BoxedFuture<'_> {
         Box::pin(async {
-            if let Some(compaction) = self.compaction.take() {
-                if let Ok(result) = compaction.await {
-                    self.finish_compaction(result);
-                }
+            if let Some(compaction) = self.compaction.take()
+                && let Ok(result) = compaction.await
+            {
+                self.finish_compaction(result);
             }
         })
     }

@@ -213,7 +213,7 @@ async fn run_until_crash(disk: &SharedDisk) -> Vec<i64> {
         move |section, n| out.write(section, &(), n),
     ));
     let client = tokio::spawn(async move {
-        for amount in 1.. {
+        for amount in 1..=i64::MAX {
             requests.send(amount).await;
         }
     });

@@ -58,7 +58,7 @@ impl Recorder {
     pub(super) fn new(title: &str, steps_to_skip: u64) -> Self {
         let mut run = Run::new(title, Origin::Simulation);
         let mut start = Step::default();
-        start.time = Some(0.0).filter(|_| steps_to_skip == 0);
+        start.time = (steps_to_skip == 0).then_some(0.0);
         start.text =
             (steps_to_skip > 0).then(|| format!("the first {steps_to_skip} steps are not shown"));
         run.push(start);

@@ -89,10 +89,10 @@ impl Chunk {
     }
 
     pub(super) fn new<T: Item>(mut items: Vec<T>) -> Self {
-        if items.len() == 1 {
-            if let Some(item) = items.pop() {
-                return Self::one(item);
-            }
+        if items.len() == 1
+            && let Some(item) = items.pop()
+        {
+            return Self::one(item);
         }
         Self::of(Items::Several(items))
     }

@@ -121,10 +121,10 @@ impl<K: Key> Sorted<K> {
 
         let prefix = key.prefix();
         let tag = prefix.tag();
-        if let Some((location, offset)) = hint::recall(root, tag) {
-            if let Some(found) = confirm(location.leaf.items(), offset, key) {
-                return (location, found);
-            }
+        if let Some((location, offset)) = hint::recall(root, tag)
+            && let Some(found) = confirm(location.leaf.items(), offset, key)
+        {
+            return (location, found);
         }
 
         let (location, path) = descend(root, prefix, &|separators, tied| match search(

@@ -89,14 +89,13 @@ impl Ledger {
             let oldest = best
                 .and_then(|(_, queue)| queue.front().copied())
                 .filter(|oldest| *oldest < first_new);
-            if let Some(candidate) = oldest.map(|oldest| &mut self.candidates[oldest]) {
-                if candidate
+            if let Some(candidate) = oldest.map(|oldest| &mut self.candidates[oldest])
+                && candidate
                     .received
                     .iter()
                     .all(|(receiver, _)| *receiver != lane)
-                {
-                    candidate.received.push((lane, index));
-                }
+            {
+                candidate.received.push((lane, index));
             }
         }
     }

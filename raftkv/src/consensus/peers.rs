@@ -388,10 +388,10 @@ impl MappingMacro for Inbox {
         if matches!(envelope.message, Message::Appended { .. }) {
             self.context.timer.observe_response(from);
         }
-        if let Message::Propose { order, .. } = &envelope.message {
-            if self.context.roll_call.holds(section, order) {
-                return Ok(without_effect(envelope));
-            }
+        if let Message::Propose { order, .. } = &envelope.message
+            && self.context.roll_call.holds(section, order)
+        {
+            return Ok(without_effect(envelope));
         }
         Ok(envelope)
     }

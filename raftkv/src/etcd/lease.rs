@@ -89,14 +89,13 @@ impl lease_server::Lease for EtcdService {
             ttl: -1,
             ..LeaseTimeToLiveResponse::default()
         };
-        if let Some(lease) = store.leases.get(&id) {
-            if let [Answer::Alive { granted, remaining }] =
+        if let Some(lease) = store.leases.get(&id)
+            && let [Answer::Alive { granted, remaining }] =
                 self.leases.ask(&[Query::Inspect(id)]).await?[..]
-            {
-                (response.granted_ttl, response.ttl) = (granted, remaining);
-                if keys {
-                    response.keys = lease.keys.iter().map(|key| (**key).clone()).collect();
-                }
+        {
+            (response.granted_ttl, response.ttl) = (granted, remaining);
+            if keys {
+                response.keys = lease.keys.iter().map(|key| (**key).clone()).collect();
             }
         }
         Ok(Response::new(response))

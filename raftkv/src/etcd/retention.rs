@@ -37,10 +37,11 @@ async fn replicate_limits(service: &EtcdService) {
     let mut state = service.state.clone();
     loop {
         let current = Some(state.now()).map(|store| (store.history_limit, store.quota));
-        if leads(service) && current != Some((history, quota)) {
-            if let Err(status) = service.run(Action::Configure { history, quota }).await {
-                tracing::debug!(%status, "cannot set the history limit and the quota yet");
-            }
+        if leads(service)
+            && current != Some((history, quota))
+            && let Err(status) = service.run(Action::Configure { history, quota }).await
+        {
+            tracing::debug!(%status, "cannot set the history limit and the quota yet");
         }
         host::sleep(CHECK_INTERVAL.start).await;
         let _ = host::timeout(CHECK_INTERVAL.end, state.changed()).await;

@@ -331,7 +331,7 @@ async fn replicas_agree_over_bad_networks() {
     }
     let partitioner = tokio::spawn(async move {
         let all: Vec<FaultyProxy> = crdt_networks.into_iter().chain(networks).collect();
-        for round in 0.. {
+        for round in 0..=usize::MAX {
             sleep(Duration::from_millis(150)).await;
             all[round % all.len()].faults.lock().partitioned = true;
             sleep(Duration::from_millis(100)).await;
@@ -443,7 +443,7 @@ async fn connections_made_at_once_do_not_disturb_each_other() {
 /// flight keeps arriving.
 async fn half_open(listener: TcpListener, to: SocketAddr) {
     let mut connections = JoinSet::new();
-    for number in 0u64.. {
+    for number in 0..=u64::MAX {
         let (mut from, _) = listener
             .accept()
             .await

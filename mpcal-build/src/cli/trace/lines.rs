@@ -181,10 +181,11 @@ fn parse_step(fields: &Map<String, Json>) -> Result<(String, Value, Step), Strin
         .iter()
         .map(parse_access)
         .collect::<Result<Vec<_>, _>>()?;
-    if let Some(access) = accesses.iter().find(|access| access.value.is_none()) {
-        if called.is_some() && (access.is_write || time != Step::NEVER) {
-            return Err(format!("{access} has no `value`"));
-        }
+    if let Some(access) = accesses.iter().find(|access| access.value.is_none())
+        && called.is_some()
+        && (access.is_write || time != Step::NEVER)
+    {
+        return Err(format!("{access} has no `value`"));
     }
 
     // Either field would let a crash undo an operation that has returned.

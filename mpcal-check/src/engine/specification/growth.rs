@@ -49,10 +49,10 @@ impl Specification {
             // A variable that has grown only once or twice is more likely a flag or a phase.
             if let (Some((_, early)), [_, _, _, .., (_, latest)]) =
                 (maxima[..early_count].last(), &maxima[..])
+                && early < latest
+                && growth.state_count >= MIN_STATES
             {
-                if early < latest && growth.state_count >= MIN_STATES {
-                    growing.push((name.to_string(), [*early, *latest]));
-                }
+                growing.push((name.to_string(), [*early, *latest]));
             }
         }
         growing.sort_by_key(|(_, [early, latest])| std::cmp::Reverse(latest - early));

@@ -45,10 +45,9 @@ where
         if let Some(earlier) = self
             .first_invalid_state(frontiers, worker)
             .map_err(to_error)?
+            && earlier.state != failed.state
         {
-            if earlier.state != failed.state {
-                found = self.trace_to(&earlier, worker, to_error)?.or(found);
-            }
+            found = self.trace_to(&earlier, worker, to_error)?.or(found);
         }
         self.incomplete.fetch_or(found.is_none(), Ordering::Relaxed);
         Ok(found.or(Some(Counterexample {

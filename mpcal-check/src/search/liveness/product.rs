@@ -196,20 +196,19 @@ impl<W: Worker> ProductSearch<'_, '_, W> {
         let mut parent = self.entries.len();
         self.push(entry)?;
         while let Some([state, .., obligation]) = self.entries.get(parent)? {
-            if let Some([necessary, exact]) = self.obligations[obligation as usize].acceptance {
-                if self.cycles.is_on_cycle(necessary, state)?
-                    && self.cycles.is_on_cycle(exact, state)?
-                {
-                    (self.on_found)();
-                    return Ok(Some(Behaviour {
-                        prefix: steps_to(
-                            self.cycles.evaluator.graph,
-                            &mut self.entries,
-                            parent as u32,
-                        )?,
-                        cycle: self.cycles.cycle(exact, state)?,
-                    }));
-                }
+            if let Some([necessary, exact]) = self.obligations[obligation as usize].acceptance
+                && self.cycles.is_on_cycle(necessary, state)?
+                && self.cycles.is_on_cycle(exact, state)?
+            {
+                (self.on_found)();
+                return Ok(Some(Behaviour {
+                    prefix: steps_to(
+                        self.cycles.evaluator.graph,
+                        &mut self.entries,
+                        parent as u32,
+                    )?,
+                    cycle: self.cycles.cycle(exact, state)?,
+                }));
             }
             for obligation in self
                 .targets(obligation, Step::stutter(state))?

@@ -109,10 +109,10 @@ pub(super) fn assigned_variables(lists: &[&[Step]]) -> Vec<VariableId> {
     let mut found = Vec::new();
     for step in lists.iter().copied().flatten() {
         step.each(&mut |s| {
-            if let Step::Assign { variable, .. } = s {
-                if !found.contains(variable) {
-                    found.push(*variable);
-                }
+            if let Step::Assign { variable, .. } = s
+                && !found.contains(variable)
+            {
+                found.push(*variable);
             }
         });
     }

@@ -658,10 +658,10 @@ impl Lowerer<'_, '_> {
 }
 
 fn replace(e: &mut Expr, frame: &VariableMap) {
-    if let ExprKind::Variable(id) = &mut e.kind {
-        if let Some(fresh) = frame.variables.get(id) {
-            *id = *fresh;
-        }
+    if let ExprKind::Variable(id) = &mut e.kind
+        && let Some(fresh) = frame.variables.get(id)
+    {
+        *id = *fresh;
     }
     e.each_child_mut(&mut |child| replace(child, frame));
 }

@@ -154,16 +154,16 @@ impl FileScope {
     /// translation.
     fn unit(&mut self, unit: &Unit, at: u32, modules: &[Module]) {
         let mut found = NameSources::new();
-        if let Unit::Instance(instance) = unit {
-            if instance.name.is_none() {
-                collect_exported(
-                    &instance.module.text,
-                    modules,
-                    false,
-                    &mut HashSet::new(),
-                    &mut found,
-                );
-            }
+        if let Unit::Instance(instance) = unit
+            && instance.name.is_none()
+        {
+            collect_exported(
+                &instance.module.text,
+                modules,
+                false,
+                &mut HashSet::new(),
+                &mut found,
+            );
         }
         let mut is_after = false;
         for_each_name(unit, true, &mut |n| {

@@ -545,18 +545,18 @@ impl Emitter<'_> {
         }
         let owned = record.is_temporary();
         let r = record.into_receiver();
-        if let [only] = &definition.shapes[..] {
-            if only.fields.contains(field) {
-                return Code::new(
-                    rust!(#r.#name),
-                    if owned {
-                        ValueCategory::Owned
-                    } else {
-                        ValueCategory::Place
-                    },
-                    ty,
-                );
-            }
+        if let [only] = &definition.shapes[..]
+            && only.fields.contains(field)
+        {
+            return Code::new(
+                rust!(#r.#name),
+                if owned {
+                    ValueCategory::Owned
+                } else {
+                    ValueCategory::Place
+                },
+                ty,
+            );
         }
         if definition.tag.as_ref() == Some(field) {
             return Code::owned(rust!(#r.#name()), ty);

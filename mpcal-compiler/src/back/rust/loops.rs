@@ -380,10 +380,11 @@ impl Emitter<'_> {
         let Some((first, later)) = bindings.split_first() else {
             return self.condition(predicate, scope);
         };
-        if quantifier == Quantifier::ForAll && later.is_empty() {
-            if let Some(test) = self.literal_inclusion(first, predicate, scope) {
-                return test;
-            }
+        if quantifier == Quantifier::ForAll
+            && later.is_empty()
+            && let Some(test) = self.literal_inclusion(first, predicate, scope)
+        {
+            return test;
         }
 
         let mut first = first.clone();

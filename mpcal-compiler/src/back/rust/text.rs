@@ -115,11 +115,11 @@ fn print_group(group: &Group, indent: usize, out: &mut String) {
     let is_words = items.iter().all(|item| item.len() <= 2);
     out.push_str(open);
     // In `name!(Type { … })`, only the braces are broken.
-    if let ([_], Some(TokenTree::Group(_))) = (&items[..], tokens.last()) {
-        if group.delimiter() == Delimiter::Parenthesis {
-            print_item(&tokens, indent, out);
-            return out.push_str(close);
-        }
+    if let ([_], Some(TokenTree::Group(_))) = (&items[..], tokens.last())
+        && group.delimiter() == Delimiter::Parenthesis
+    {
+        print_item(&tokens, indent, out);
+        return out.push_str(close);
     }
     for (n, item) in items.into_iter().enumerate() {
         if is_words && n > 0 && column(out) + join(item).len() < WIDTH {

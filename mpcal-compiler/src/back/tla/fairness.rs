@@ -131,10 +131,10 @@ pub(super) fn reachable_procedures(
     while let Some(sections) = todo.pop() {
         for section in sections {
             section.block.each(&mut |b| {
-                if let End::Call(callee, ..) = &b.end {
-                    if found.insert(callee.index()) {
-                        todo.push(&lowered.procedures[callee.index()].sections);
-                    }
+                if let End::Call(callee, ..) = &b.end
+                    && found.insert(callee.index())
+                {
+                    todo.push(&lowered.procedures[callee.index()].sections);
                 }
             });
         }

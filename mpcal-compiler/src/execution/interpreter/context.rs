@@ -393,10 +393,10 @@ impl<'r> EvalContext<'r> {
         // `bind_value` has not told the session about these names, so it may still hold their earlier values.
         if self.replay.is_some() {
             e.any(&mut |e| {
-                if let ExprKind::Bound(id) | ExprKind::CallBound(id, _) = e.kind {
-                    if let Some(value) = self.bound_value(id).map(|value| session.import(value)) {
-                        session.bind(LocalId(id.0), Ok(value));
-                    }
+                if let ExprKind::Bound(id) | ExprKind::CallBound(id, _) = e.kind
+                    && let Some(value) = self.bound_value(id).map(|value| session.import(value))
+                {
+                    session.bind(LocalId(id.0), Ok(value));
                 }
                 false
             });

@@ -386,10 +386,10 @@ impl Program {
         while let Some(body) = bodies.get(at).copied() {
             for section in &body.sections {
                 section.block.each(&mut |block| {
-                    if let End::Call(procedure, ..) = &block.end {
-                        if called.insert(procedure.index()) {
-                            bodies.push(&self.normal.procedures[procedure.index()]);
-                        }
+                    if let End::Call(procedure, ..) = &block.end
+                        && called.insert(procedure.index())
+                    {
+                        bodies.push(&self.normal.procedures[procedure.index()]);
                     }
                 });
             }
@@ -452,7 +452,7 @@ impl Program {
             }
         });
         let all: Vec<_> = added
-            .chain(Some(declared).filter(|_| specification.extends))
+            .chain(specification.extends.then_some(declared))
             .collect();
         let strongest = [Fairness::Strong, Fairness::Weak]
             .into_iter()

@@ -510,10 +510,10 @@ impl<'r> EvalContext<'r> {
                     Step::Await(e) | Step::Pick { set: e, .. } => Some(e.span),
                     _ => None,
                 };
-                if let (Some(waits), Some(at), None) = (&mut self.blocked_at, at, &self.mapped) {
-                    if !waits.contains(&at) {
-                        waits.push(at);
-                    }
+                if let (Some(waits), Some(at), None) = (&mut self.blocked_at, at, &self.mapped)
+                    && !waits.contains(&at)
+                {
+                    waits.push(at);
                 }
                 match (step, &self.mapped, &mut self.matcher) {
                     (Step::Await(e), Some(_), _) => self.macro_guard = Some(Guard::Await(e.span)),
@@ -548,7 +548,7 @@ impl<'r> EvalContext<'r> {
     fn used_at(&self, parameter: VariableId, span: Span, fault: Fault) -> Fault {
         let is_mapped = self.target(parameter).mapping.is_some();
         Fault {
-            used_at: fault.used_at.or(Some(span).filter(|_| is_mapped)),
+            used_at: fault.used_at.or(is_mapped.then_some(span)),
             ..fault
         }
     }

@@ -47,10 +47,11 @@ impl Compilation {
                 .sources()
                 .files()
                 .any(|file| file.text.contains(ID_FIELD));
-            if mentions_id && !suspects.is_empty() {
-                if let Some(typed) = self.typed_in(Edition::of(self.sources())) {
-                    suspects.retain(|declaration, _| !always_replies_with_id(&typed, *declaration));
-                }
+            if mentions_id
+                && !suspects.is_empty()
+                && let Some(typed) = self.typed_in(Edition::of(self.sources()))
+            {
+                suspects.retain(|declaration, _| !always_replies_with_id(&typed, *declaration));
             }
             if suspects.is_empty() {
                 return None;

@@ -174,13 +174,13 @@ impl Program {
         let mut is_standard = true;
         for instance in &self.model.processes {
             for (argument, mapping) in instance.arguments.iter().zip(&instance.mappings) {
-                if let (Argument::Ref(passed, count, _), Some(mapping)) = (argument, mapping) {
-                    if *passed == self.model.globals[usize::from(at)] {
-                        index_count = index_count.max(*count);
-                        is_standard &= self.model.mapping_macros[mapping.index()]
-                            .standard
-                            .is_some();
-                    }
+                if let (Argument::Ref(passed, count, _), Some(mapping)) = (argument, mapping)
+                    && *passed == self.model.globals[usize::from(at)]
+                {
+                    index_count = index_count.max(*count);
+                    is_standard &= self.model.mapping_macros[mapping.index()]
+                        .standard
+                        .is_some();
                 }
             }
         }

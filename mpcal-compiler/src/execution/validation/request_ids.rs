@@ -92,10 +92,10 @@ impl EvalContext<'_> {
         }
 
         // The id is usually the counter itself, which spares listing a set that may be large.
-        if let Value::Int(counter) = self.input(Input::MappedVariable)? {
-            if self.contains(choices, &with_id(request, *counter))? {
-                return Ok(true);
-            }
+        if let Value::Int(counter) = self.input(Input::MappedVariable)?
+            && self.contains(choices, &with_id(request, *counter))?
+        {
+            return Ok(true);
         }
         let is_match =
             |choice: &Value| id_of(choice).is_some_and(|id| with_id(request, id) == *choice);

@@ -218,14 +218,14 @@ fn check_resource(model: &Model, usage: &Use<'_>, out: &mut Diagnostics) {
                 .because("the processes that share this resource must know each other when they start")
                 .help("reach the members over a `LossyLink`, and notice a departure with a `Lease` or a `Timeout`")
         });
-    } else if usage.parameter.delivery().is_some() {
-        if let Some(index) = usage.foreign_inbox() {
-            out.push(
-                Diagnostic::error(CODE, index.span, "this inbox may be on another node")
-                    .because("each member of an open set joins with its own node and inboxes")
-                    .help("start the index with `self`"),
-            );
-        }
+    } else if usage.parameter.delivery().is_some()
+        && let Some(index) = usage.foreign_inbox()
+    {
+        out.push(
+            Diagnostic::error(CODE, index.span, "this inbox may be on another node")
+                .because("each member of an open set joins with its own node and inboxes")
+                .help("start the index with `self`"),
+        );
     }
 }
 

@@ -14,10 +14,11 @@ impl Model {
             .collect();
         for (globals, o) in found.iter_mut().zip(&self.operators) {
             o.body.any(&mut |e| {
-                if let ExprKind::Variable(v) = e.kind {
-                    if self.variable(v).kind == VariableKind::Global && !globals.contains(&v) {
-                        globals.push(v);
-                    }
+                if let ExprKind::Variable(v) = e.kind
+                    && self.variable(v).kind == VariableKind::Global
+                    && !globals.contains(&v)
+                {
+                    globals.push(v);
                 }
                 false
             });
@@ -47,10 +48,10 @@ impl Model {
 pub(crate) fn referenced_operators(e: &Expr) -> Vec<OperatorId> {
     let mut found = Vec::new();
     e.any(&mut |e| {
-        if let ExprKind::Call(id, _) | ExprKind::OperatorRef(id) = e.kind {
-            if !found.contains(&id) {
-                found.push(id);
-            }
+        if let ExprKind::Call(id, _) | ExprKind::OperatorRef(id) = e.kind
+            && !found.contains(&id)
+        {
+            found.push(id);
         }
         false
     });

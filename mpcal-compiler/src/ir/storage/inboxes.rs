@@ -63,11 +63,10 @@ pub(crate) fn reads<'m>(
                 if let Step::Read {
                     parameter, indices, ..
                 } = step
+                    && let ([index], true) = (&indices[..], *parameter == tracked)
                 {
-                    if let ([index], true) = (&indices[..], *parameter == tracked) {
-                        let pattern = known.pattern(index).filter(|it| it.is_selective(is_set));
-                        found.push(pattern);
-                    }
+                    let pattern = known.pattern(index).filter(|it| it.is_selective(is_set));
+                    found.push(pattern);
                 }
             });
 

@@ -62,11 +62,11 @@ pub(crate) fn endless_sections<'n>(
     while let Some(&section) = endless.get(next) {
         next += 1;
         for end in possible_ends(&section.block, storage) {
-            if let End::Call(procedure, ..) = end {
-                if !called.contains(procedure) {
-                    called.push(*procedure);
-                    endless.extend(&normal.procedures[procedure.index()].sections);
-                }
+            if let End::Call(procedure, ..) = end
+                && !called.contains(procedure)
+            {
+                called.push(*procedure);
+                endless.extend(&normal.procedures[procedure.index()].sections);
             }
         }
     }

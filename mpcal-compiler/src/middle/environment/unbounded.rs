@@ -256,10 +256,10 @@ fn relax_guard(model: &mut Model, steps: &mut [Step]) {
 fn accept_all(model: &mut Model, read: &mut [Step]) -> Option<()> {
     let mut accepted = None;
     for step in read.iter() {
-        if let Step::Let { value, .. } = step {
-            if value.any(&mut |e| matches!(e.kind, ExprKind::Variable(_))) {
-                return None;
-            }
+        if let Step::Let { value, .. } = step
+            && value.any(&mut |e| matches!(e.kind, ExprKind::Variable(_)))
+        {
+            return None;
         }
         if let Step::Assert(Expr {
             kind: ExprKind::Builtin(_, operands),

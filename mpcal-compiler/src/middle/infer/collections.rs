@@ -69,16 +69,16 @@ impl Generator<'_> {
 
     /// Returns the type of the set in a membership test. A union is never built there, so its operands stay apart.
     fn tested_set(&mut self, set: &Expr) -> TypeId {
-        if let ExprKind::Builtin(op, operands) = &set.kind {
-            if op.id == Op::Union {
-                let place = self.solver.fresh();
-                for operand in operands {
-                    let from = self.tested_set(operand);
-                    self.solver.require(Constraint::Copied { place, from });
-                }
-                self.exprs.insert(set.id, place);
-                return place;
+        if let ExprKind::Builtin(op, operands) = &set.kind
+            && op.id == Op::Union
+        {
+            let place = self.solver.fresh();
+            for operand in operands {
+                let from = self.tested_set(operand);
+                self.solver.require(Constraint::Copied { place, from });
             }
+            self.exprs.insert(set.id, place);
+            return place;
         }
 
         let t = self.expr(set);

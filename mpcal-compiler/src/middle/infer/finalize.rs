@@ -466,13 +466,13 @@ impl<'c, 'm> Finalizer<'c, 'm> {
                 && definition
                     .body
                     .any(&mut |e| matches!(e.kind, ExprKind::RecordSet(_)));
-            if let (true, Type::Set(element)) = (is_record_set, self.of(*result, 0)) {
-                if let Type::Record(id) = *element {
-                    names
-                        .pinned
-                        .entry(id)
-                        .or_insert_with(|| singular(&definition.name));
-                }
+            if let (true, Type::Set(element)) = (is_record_set, self.of(*result, 0))
+                && let Type::Record(id) = *element
+            {
+                names
+                    .pinned
+                    .entry(id)
+                    .or_insert_with(|| singular(&definition.name));
             }
         }
     }

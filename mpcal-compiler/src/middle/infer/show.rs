@@ -22,10 +22,10 @@ fn reachable_operators(model: &Model, normal: &Normal, types: &Types) -> BTreeSe
 }
 
 fn calls(e: &Expr, model: &Model, found: &mut BTreeSet<OperatorId>) {
-    if let ExprKind::Call(id, _) | ExprKind::OperatorRef(id) = e.kind {
-        if found.insert(id) {
-            calls(&model.operators[id.index()].body, model, found);
-        }
+    if let ExprKind::Call(id, _) | ExprKind::OperatorRef(id) = e.kind
+        && found.insert(id)
+    {
+        calls(&model.operators[id.index()].body, model, found);
     }
     e.each_child(&mut |child| calls(child, model, found));
 }

@@ -61,10 +61,10 @@ pub(crate) fn warn_untyped(model: &Model, normal: &Normal, types: &Types, out: &
     cx.model(normal);
     let mut shown = BTreeSet::new();
     for place in &types.endless {
-        if let Some((span, name)) = cx.declaration(*place) {
-            if shown.insert(span) {
-                out.push(recursive_type_warning(span, &name));
-            }
+        if let Some((span, name)) = cx.declaration(*place)
+            && shown.insert(span)
+        {
+            out.push(recursive_type_warning(span, &name));
         }
     }
     for (target, values) in &cx.found {

@@ -22,10 +22,10 @@ pub(super) fn rewrite_sends(sets: &BTreeSet<VariableId>, statements: &mut [Stmt]
         match &mut statement.kind {
             StmtKind::Assign(assignments) => {
                 for (target, value) in assignments {
-                    if let Target::Write(set, _) = target {
-                        if sets.contains(set) {
-                            keep_sent(*set, value);
-                        }
+                    if let Target::Write(set, _) = target
+                        && sets.contains(set)
+                    {
+                        keep_sent(*set, value);
                     }
                 }
             }
@@ -111,11 +111,11 @@ pub(super) fn share_views(model: &mut Model, normal: &mut Normal, sets: &BTreeSe
 
 /// Puts `initial` in place of the `{}` of each `IF self \in DOMAIN seen THEN seen[self] ELSE {}` in `e`.
 fn set_first_view(model: &mut Model, e: &mut Expr, initial: &Expr) {
-    if let ExprKind::If(condition, _, otherwise) = &mut e.kind {
-        if matches!(builtin(condition), Some((Op::In, _))) {
-            **otherwise = AlphaRenamer::new(model).copy(initial);
-            return;
-        }
+    if let ExprKind::If(condition, _, otherwise) = &mut e.kind
+        && matches!(builtin(condition), Some((Op::In, _)))
+    {
+        **otherwise = AlphaRenamer::new(model).copy(initial);
+        return;
     }
     e.each_child_mut(&mut |child| set_first_view(model, child, initial));
 }

@@ -175,9 +175,9 @@ fn is_atom(model: &Model, e: &Expr) -> bool {
 
 fn substitute(e: &mut Expr, atoms: &[(BoundId, ExprKind)]) {
     e.each_child_mut(&mut |child| substitute(child, atoms));
-    if let ExprKind::Bound(bound) = e.kind {
-        if let Some((_, atom)) = atoms.iter().find(|(parameter, _)| *parameter == bound) {
-            e.kind = atom.clone();
-        }
+    if let ExprKind::Bound(bound) = e.kind
+        && let Some((_, atom)) = atoms.iter().find(|(parameter, _)| *parameter == bound)
+    {
+        e.kind = atom.clone();
     }
 }

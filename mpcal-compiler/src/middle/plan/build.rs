@@ -139,10 +139,10 @@ impl Planner<'_> {
             (Op::Greater, Op::LessEqual),
         ];
         let mut pairs = OPPOSITES.into_iter().flat_map(|(a, b)| [(a, b), (b, a)]);
-        if let Some((op, operands)) = builtin(e) {
-            if let Some((_, opposite)) = pairs.find(|pair| pair.0 == op) {
-                return self.apply(opposite, operands.to_vec(), Type::Bool);
-            }
+        if let Some((op, operands)) = builtin(e)
+            && let Some((_, opposite)) = pairs.find(|pair| pair.0 == op)
+        {
+            return self.apply(opposite, operands.to_vec(), Type::Bool);
         }
 
         if let Some((Intrinsic::Try, [attempt, fallback])) = Intrinsic::of(e) {

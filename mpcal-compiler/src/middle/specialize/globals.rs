@@ -257,14 +257,14 @@ impl GlobalPasser<'_> {
     /// unchanged.
     fn bind_reads(&mut self, e: &mut Expr, read: &mut HashMap<VariableId, BoundId>) {
         e.each_child_mut(&mut |child| self.bind_reads(child, read));
-        if let ExprKind::Read(parameter, indices) = &e.kind {
-            if indices.is_empty() {
-                let name = format!("{}Read", self.model.variable(*parameter).name);
-                let bound = *read
-                    .entry(*parameter)
-                    .or_insert_with(|| self.model.new_bound(name, e.span, 0));
-                e.kind = ExprKind::Bound(bound);
-            }
+        if let ExprKind::Read(parameter, indices) = &e.kind
+            && indices.is_empty()
+        {
+            let name = format!("{}Read", self.model.variable(*parameter).name);
+            let bound = *read
+                .entry(*parameter)
+                .or_insert_with(|| self.model.new_bound(name, e.span, 0));
+            e.kind = ExprKind::Bound(bound);
         }
     }
 

@@ -26,11 +26,12 @@ pub(super) fn program_counter(model: &mut Model, normal: &mut Normal) {
         .processes
         .iter()
         .all(|p| !matches!(p.selves, Initial::None));
-    if multiprocess && mentions(model, normal, "ProcSet") {
-        if let Some(set) = identifiers(model) {
-            let operator = define(model, "ProcSet", set);
-            replace(model, normal, "ProcSet", operator);
-        }
+    if multiprocess
+        && mentions(model, normal, "ProcSet")
+        && let Some(set) = identifiers(model)
+    {
+        let operator = define(model, "ProcSet", set);
+        replace(model, normal, "ProcSet", operator);
     }
     if mentions(model, normal, "pc") && all_plain(model) {
         add(model, normal, multiprocess);

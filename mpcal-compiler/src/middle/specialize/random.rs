@@ -100,16 +100,16 @@ impl RandomHoister<'_> {
             _ => e.each_child_mut(&mut |child| self.hoist(child, is_lazy)),
         }
         self.guards.truncate(depth);
-        if let ExprKind::Builtin(op, args) = &mut e.kind {
-            if op.id == Op::RandomElement {
-                let Some(set) = args.pop() else { return };
-                let is_always_evaluated = !is_lazy && self.guards.is_empty();
-                e.kind = if is_always_evaluated {
-                    self.pick(set, e.span)
-                } else {
-                    self.pick_optional(set, e.span)
-                };
-            }
+        if let ExprKind::Builtin(op, args) = &mut e.kind
+            && op.id == Op::RandomElement
+        {
+            let Some(set) = args.pop() else { return };
+            let is_always_evaluated = !is_lazy && self.guards.is_empty();
+            e.kind = if is_always_evaluated {
+                self.pick(set, e.span)
+            } else {
+                self.pick_optional(set, e.span)
+            };
         }
     }
 

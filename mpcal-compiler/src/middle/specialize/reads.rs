@@ -133,17 +133,16 @@ impl ReadEliminator<'_> {
                 indices,
                 span,
             } = &*step
+                && self.plain.contains(parameter)
             {
-                if self.plain.contains(parameter) {
-                    let site = self.site(step, *span);
-                    if let Some(earlier) = available.value(*parameter, indices, &site) {
-                        available.renamed.insert(*bound, earlier);
-                        return false;
-                    }
-                    available
-                        .values
-                        .push((*parameter, indices.clone(), *bound, site));
+                let site = self.site(step, *span);
+                if let Some(earlier) = available.value(*parameter, indices, &site) {
+                    available.renamed.insert(*bound, earlier);
+                    return false;
                 }
+                available
+                    .values
+                    .push((*parameter, indices.clone(), *bound, site));
             }
             step.each(&mut |s| self.invalidate(s, available));
             true

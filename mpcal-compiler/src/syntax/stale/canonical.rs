@@ -432,10 +432,9 @@ impl<'s> Spelling<'s> {
                         tuple: false,
                     },
                 ] = &bindings[..]
+                    && let [name] = &names[..]
                 {
-                    if let [name] = &names[..] {
-                        return vec![self.with(&name.text, "\\in", set, self.effects(body))];
-                    }
+                    return vec![self.with(&name.text, "\\in", set, self.effects(body))];
                 }
             }
             ExprKind::Let(units, body) => match &units[..] {
@@ -479,19 +478,18 @@ impl<'s> Spelling<'s> {
             arms.iter_mut().for_each(|arm| arm.push(jump.clone()));
             effects.pop();
         }
-        if let [before @ .., Effect::Jump(label)] = &mut effects[..] {
-            if self
+        if let [before @ .., Effect::Jump(label)] = &mut effects[..]
+            && self
                 .names
                 .entries
                 .iter()
                 .any(|entry| self.name(entry) == label)
-            {
-                let start = before
-                    .iter()
-                    .rposition(|e| !matches!(e, Effect::Assign(..)))
-                    .map_or(0, |last| last + 1);
-                before[start..].sort();
-            }
+        {
+            let start = before
+                .iter()
+                .rposition(|e| !matches!(e, Effect::Assign(..)))
+                .map_or(0, |last| last + 1);
+            before[start..].sort();
         }
         for effect in &mut effects {
             let Effect::Branch(head, arms) = effect else {

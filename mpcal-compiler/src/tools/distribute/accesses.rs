@@ -532,16 +532,16 @@ impl<'a> Walk<'a> {
                     statement.aliases.push((binding, variable));
                     return scope.with(name, Meaning::Substituted(value));
                 }
-                if let Some(place) = self.resolver.place(&value) {
-                    if is_abbreviation(
+                if let Some(place) = self.resolver.place(&value)
+                    && is_abbreviation(
                         self.resolver.algorithm,
                         statement.syntax,
                         name,
                         place.variable,
-                    ) {
-                        statement.abbreviations.push((binding, place.variable));
-                        return scope.with(name, Meaning::Substituted(value));
-                    }
+                    )
+                {
+                    statement.abbreviations.push((binding, place.variable));
+                    return scope.with(name, Meaning::Substituted(value));
                 }
                 self.expr(&value);
                 scope.with(name, Meaning::Value(value))
@@ -650,10 +650,10 @@ impl<'a> Walk<'a> {
         }
 
         let node = node.argument();
-        if let Some([queue]) = node.as_call("Head") {
-            if self.read(&queue, ReadKind::Head, &node) {
-                return;
-            }
+        if let Some([queue]) = node.as_call("Head")
+            && self.read(&queue, ReadKind::Head, &node)
+        {
+            return;
         }
         self.note_foreign_read(&node);
         if self.search(&node) || self.operator(&node, Self::expr) {

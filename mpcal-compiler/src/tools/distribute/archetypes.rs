@@ -65,10 +65,10 @@ pub(super) fn split(algorithm: &Algorithm, roles: &Roles, names: &mut FreshNames
         prepend(algorithm, procedure.name.span, &parameters, &mut edits);
 
         for statement in all_statements(bodies(&algorithm.block).into_iter().flatten()) {
-            if let StmtKind::Call(called, _) = &statement.kind {
-                if called.text == procedure.name.text {
-                    prepend(algorithm, called.span, &parameters, &mut edits);
-                }
+            if let StmtKind::Call(called, _) = &statement.kind
+                && called.text == procedure.name.text
+            {
+                prepend(algorithm, called.span, &parameters, &mut edits);
             }
         }
     }

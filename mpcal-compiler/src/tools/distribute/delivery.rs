@@ -44,16 +44,15 @@ pub(super) fn flatten(algorithm: &Algorithm, roles: &Roles) -> String {
             if let ([open, .., last, close], true) = (
                 algorithm.tokens(statement.span),
                 is_continued && !has_two_labels,
-            ) {
-                if all_statements(inside).into_iter().any(starts_step) {
-                    let next = algorithm.tokens_from(close.span.end).first();
-                    let is_separated = [Some(last), next]
-                        .into_iter()
-                        .flatten()
-                        .any(|it| it.kind == TokenKind::Symbol(";"));
-                    edits.remove(open.span);
-                    edits.replace(close.span, if is_separated { "" } else { ";" });
-                }
+            ) && all_statements(inside).into_iter().any(starts_step)
+            {
+                let next = algorithm.tokens_from(close.span.end).first();
+                let is_separated = [Some(last), next]
+                    .into_iter()
+                    .flatten()
+                    .any(|it| it.kind == TokenKind::Symbol(";"));
+                edits.remove(open.span);
+                edits.replace(close.span, if is_separated { "" } else { ";" });
             }
         }
     }
@@ -152,13 +151,11 @@ impl<'a> Delivery<'_, 'a> {
                 syntax, children, ..
             },
         ] = body
+            && matches!(syntax.kind, StmtKind::Block(_))
+            && syntax.label.is_none()
+            && !children.is_empty()
         {
-            if matches!(syntax.kind, StmtKind::Block(_))
-                && syntax.label.is_none()
-                && !children.is_empty()
-            {
-                body = children;
-            }
+            body = children;
         }
         let is_labelled = body.first().is_some_and(|it| it.syntax.label.is_some());
         let receives = self.receives(&first.reads, if is_labelled { &[] } else { body });
@@ -252,10 +249,10 @@ impl<'a> Delivery<'_, 'a> {
     /// Returns the statements that fill the buffers which `condition` and the first step of `statements` read.
     fn receives(&self, condition: &[Read<'a>], statements: &[Statement<'a>]) -> Vec<String> {
         let mut in_step = Vec::new();
-        if let Some((first, rest)) = statements.split_first() {
-            if collect(first, &mut in_step) {
-                collect_list(rest, &mut in_step);
-            }
+        if let Some((first, rest)) = statements.split_first()
+            && collect(first, &mut in_step)
+        {
+            collect_list(rest, &mut in_step);
         }
 
         let mut receives = Vec::new();

@@ -281,10 +281,10 @@ impl<'a> Decomposition<'a> {
             let node = self.resolver.unfold(&todo.pop()?);
             if let ExprKind::Index(base, indices) = &node.expr.kind {
                 let index = Segment::Index(indices.iter().map(|it| node.child(it)).collect());
-                if self.resolver.path_key(std::slice::from_ref(&index)) == expected {
-                    if let Some(effects) = self.derived(place, &node.child(base)) {
-                        return Some((base, index, effects));
-                    }
+                if self.resolver.path_key(std::slice::from_ref(&index)) == expected
+                    && let Some(effects) = self.derived(place, &node.child(base))
+                {
+                    return Some((base, index, effects));
                 }
             }
             todo.extend(children(&node));
@@ -314,7 +314,7 @@ impl<'a> Decomposition<'a> {
         let other = if left.is_name(name.text) {
             right
         } else {
-            Some(left).filter(|_| right.is_name(name.text))?
+            right.is_name(name.text).then_some(left)?
         };
 
         let references = self.resolver.algorithm.references(other.expr.span);

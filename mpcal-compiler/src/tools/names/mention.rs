@@ -169,10 +169,11 @@ fn transitive_callers(
 ) -> HashMap<DeclarationId, HashSet<DeclarationId>> {
     let mut direct: HashMap<DeclarationId, Vec<DeclarationId>> = HashMap::new();
     for m in mentions {
-        if let (Meaning::Declared(id), Some(user)) = (m.meaning, bodies.containing(m.span.start)) {
-            if names.is_callable(id) && id != user {
-                direct.entry(id).or_default().push(user);
-            }
+        if let (Meaning::Declared(id), Some(user)) = (m.meaning, bodies.containing(m.span.start))
+            && names.is_callable(id)
+            && id != user
+        {
+            direct.entry(id).or_default().push(user);
         }
     }
     let all = |start: &DeclarationId| {

@@ -303,10 +303,10 @@ impl<'p> Encoder<'p> {
             this.value(body, &inner)
         };
 
-        if !self.is_inductive(definition, &callee.home) {
-            if let Some((_, inner)) = self.unfold(&operands[0], scope) {
-                return Some(entry(self, &keys, &inner));
-            }
+        if !self.is_inductive(definition, &callee.home)
+            && let Some((_, inner)) = self.unfold(&operands[0], scope)
+        {
+            return Some(entry(self, &keys, &inner));
         }
         if self.cx.bound.is_some() {
             return Some(Symbolic::default());

@@ -36,10 +36,10 @@ impl<T> History<T> {
         }
         self.entries.insert(serial, (id, value));
 
-        if self.entries.len() > CAPACITY {
-            if let Some((_, (oldest, _))) = self.entries.pop_first() {
-                self.serials.remove(&oldest);
-            }
+        if self.entries.len() > CAPACITY
+            && let Some((_, (oldest, _))) = self.entries.pop_first()
+        {
+            self.serials.remove(&oldest);
         }
     }
 

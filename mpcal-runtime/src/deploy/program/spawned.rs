@@ -87,7 +87,7 @@ impl<C: Any + Send + Sync> SpawnedNode<C> {
     pub fn backup<P: AsRef<Path>>(
         &self,
         directory: P,
-    ) -> impl Future<Output = Result<Backup>> + Send + use<P> {
+    ) -> impl Future<Output = Result<Backup>> + Send + use<C, P> {
         self.control.backup(directory.as_ref().to_owned())
     }
 

@@ -102,10 +102,10 @@ impl Signals {
     /// Waits for the next signal. Never completes on a system that has no such signal.
     pub(crate) async fn next(&mut self) {
         #[cfg(unix)]
-        if let Some(signal) = &mut self.0 {
-            if signal.recv().await.is_some() {
-                return;
-            }
+        if let Some(signal) = &mut self.0
+            && signal.recv().await.is_some()
+        {
+            return;
         }
         pending().await
     }

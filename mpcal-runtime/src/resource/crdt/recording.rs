@@ -65,12 +65,11 @@ impl ReplicaLog {
             }
             return;
         };
-        if !matches!(self, Self::Enabled(_)) {
-            if let Self::Pending(events) =
+        if !matches!(self, Self::Enabled(_))
+            && let Self::Pending(events) =
                 std::mem::replace(self, Self::Enabled(recorder.log().clone()))
-            {
-                events.into_iter().for_each(|event| self.record(|| event));
-            }
+        {
+            events.into_iter().for_each(|event| self.record(|| event));
         }
         recorder.cause(is_write, |access| Cause::Replica(access, state));
     }

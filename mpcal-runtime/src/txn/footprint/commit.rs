@@ -190,10 +190,10 @@ pub(super) fn apply(
     }
     for at in touched {
         let cell = &mut entries[*at];
-        if !is_decided || cell.decision() == Decision::Elsewhere {
-            if let Some((log, entry)) = cell.journal() {
-                add_entry(&mut records, log, entry);
-            }
+        if (!is_decided || cell.decision() == Decision::Elsewhere)
+            && let Some((log, entry)) = cell.journal()
+        {
+            add_entry(&mut records, log, entry);
         }
     }
 

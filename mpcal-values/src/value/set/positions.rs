@@ -220,10 +220,10 @@ impl<T: Data> Set<T> {
 
     /// Compares this set with `earlier` by a merge join, which skips the elements that they share in memory.
     pub(crate) fn compare_with(&self, earlier: &Self, visit: &mut dyn FnMut(Difference<'_, T>)) {
-        if let (Repr::Sorted(new), Repr::Sorted(old)) = (&self.0, &earlier.0) {
-            if let Some(edit) = new.list().tree.single_edit(&old.list().tree) {
-                return self.describe_edit(earlier, edit, visit);
-            }
+        if let (Repr::Sorted(new), Repr::Sorted(old)) = (&self.0, &earlier.0)
+            && let Some(edit) = new.list().tree.single_edit(&old.list().tree)
+        {
+            return self.describe_edit(earlier, edit, visit);
         }
 
         let mut old = 0;

@@ -99,8 +99,8 @@ pub(super) fn round(records: &[ArmRecord], isolated: u16, rng: &mut Rng) -> Bias
     let mut bias = NEUTRAL;
     bias.positions.fill(LOSS_PENALTY as i8);
     bias.exempts_data = true;
-    for arm in 0..records.len() {
-        bias.arms[arm] = match role(records, arm) {
+    for (arm, penalty) in bias.arms[..records.len()].iter_mut().enumerate() {
+        *penalty = match role(records, arm) {
             Role::Reaction | Role::Delivery => 0,
             Role::Stimulus => rng.u8(STIMULUS_PENALTIES),
             Role::Loss => LOSS_PENALTY,
@@ -218,8 +218,8 @@ fn draw_calm_weights(bias: &mut Bias, records: &[ArmRecord], rng: &mut Rng) {
     } else {
         [STARVED, 0]
     };
-    for arm in 0..records.len() {
-        bias.arms[arm] = match role(records, arm) {
+    for (arm, penalty) in bias.arms[..records.len()].iter_mut().enumerate() {
+        *penalty = match role(records, arm) {
             Role::Reaction => 0,
             Role::Stimulus if rng.bool() => STARVED,
             Role::Stimulus => fault_penalty,

@@ -48,14 +48,14 @@ pub(super) fn compose(items: Vec<Item>, last: Name, names: &mut Names) -> (Term,
     let mut length = 0;
     let mut lengths = Vec::new();
     for item in items.into_iter().rev() {
-        if let Item::Let(name, _) | Item::Pick(name, _) | Item::State(name, _) = &item {
-            if let Some(at) = last_uses.remove(name).filter(|at| *at < stages.len()) {
-                term = chain(term, stages.drain(at..).rev(), names);
-                length = lengths
-                    .drain(at..)
-                    .map(|stage| stage + COMPREHENSION_LENGTH)
-                    .fold(length, usize::max);
-            }
+        if let Item::Let(name, _) | Item::Pick(name, _) | Item::State(name, _) = &item
+            && let Some(at) = last_uses.remove(name).filter(|at| *at < stages.len())
+        {
+            term = chain(term, stages.drain(at..).rev(), names);
+            length = lengths
+                .drain(at..)
+                .map(|stage| stage + COMPREHENSION_LENGTH)
+                .fold(length, usize::max);
         }
         length += match item {
             Item::Comment(_) => 0,

@@ -216,12 +216,13 @@ impl<'l, 'p> SectionLowering<'l, 'p> {
         };
 
         // `x := [x EXCEPT ![i] = e]` is applied in place, so that the step depends only on `x[i]`.
-        if let TermKind::Except(base, updates) = &mut value.kind {
-            if part.keys.is_empty() && self.is_current_value(base, part.variable) {
-                self.written.insert(part.variable);
-                let assign = |update| Statement::Assign(part.variable, update, value.location);
-                return self.statements.extend(updates.drain(..).map(assign));
-            }
+        if let TermKind::Except(base, updates) = &mut value.kind
+            && part.keys.is_empty()
+            && self.is_current_value(base, part.variable)
+        {
+            self.written.insert(part.variable);
+            let assign = |update| Statement::Assign(part.variable, update, value.location);
+            return self.statements.extend(updates.drain(..).map(assign));
         }
 
         // An update outside the domain would not evaluate the value.

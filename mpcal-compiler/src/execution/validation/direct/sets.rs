@@ -403,15 +403,14 @@ impl<'e> Direct<'e> {
             },
             test,
         ) = &set.kind
+            && let [name] = names[..]
         {
-            if let [name] = names[..] {
-                let elements: Vec<_> = elements.collect();
-                let mut has_all = self.contains_all(base, &mut elements.iter().copied())?;
-                for element in elements {
-                    has_all = has_all && self.with_name(name, element, |this| this.truth(test))?;
-                }
-                return Ok(has_all);
+            let elements: Vec<_> = elements.collect();
+            let mut has_all = self.contains_all(base, &mut elements.iter().copied())?;
+            for element in elements {
+                has_all = has_all && self.with_name(name, element, |this| this.truth(test))?;
             }
+            return Ok(has_all);
         }
         let is_symbolic = match &set.kind {
             ExprKind::Builtin(op, _) => matches!(op.id, Op::Range | Op::PowerSet),

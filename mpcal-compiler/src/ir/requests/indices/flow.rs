@@ -477,7 +477,7 @@ impl<'m> Flow<'m> {
         match &function.kind {
             ExprKind::Call(id, _) => {
                 let definition = &self.model.operators[id.index()];
-                self.constant_domain(Some(&definition.body).filter(|_| !definition.recursive)?)
+                self.constant_domain((!definition.recursive).then_some(&definition.body)?)
             }
             ExprKind::Tuple(items) => (!items.is_empty()).then_some(Domain::Of(function)),
             ExprKind::Constant(_) => Some(Domain::Of(function)),

@@ -120,10 +120,10 @@ impl Graph {
 
     /// Makes the records of one node maps if the other node has functions on strings, which they may equal.
     fn reconcile(&mut self, records: TypeId, functions: TypeId) {
-        if let Some(record) = self.get(records, Kind::Record) {
-            if let Some(function) = self.string_map(functions) {
-                self.use_as_map(record, function);
-            }
+        if let Some(record) = self.get(records, Kind::Record)
+            && let Some(function) = self.string_map(functions)
+        {
+            self.use_as_map(record, function);
         }
     }
 
@@ -313,10 +313,11 @@ impl Graph {
         self.assume_map(base);
 
         if let Some(record) = self.get(base, Kind::Record) {
-            if !self.has(base, Kind::Function) && self.is_unknown(index) {
-                if let Some(strings) = self.assume(index, Kind::Str, Phase::Accesses) {
-                    self.member_mut(strings).is_open = true;
-                }
+            if !self.has(base, Kind::Function)
+                && self.is_unknown(index)
+                && let Some(strings) = self.assume(index, Kind::Str, Phase::Accesses)
+            {
+                self.member_mut(strings).is_open = true;
             }
             if self.may_be_string(index) {
                 self.computed_field(base, record, out, is_written);

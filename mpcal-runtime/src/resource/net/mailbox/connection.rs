@@ -350,10 +350,10 @@ impl<'n> Connection<'n> {
     /// Performs all reads, writes, acknowledgements and heartbeats that are possible without blocking.
     fn poll_io(&mut self, cx: &mut Context<'_>) -> io::Result<()> {
         self.start_timers(cx);
-        if let Some(incoming) = &self.incoming {
-            if !incoming.session.register(incoming.number, cx) {
-                return Err(violation(SUPERSEDED));
-            }
+        if let Some(incoming) = &self.incoming
+            && !incoming.session.register(incoming.number, cx)
+        {
+            return Err(violation(SUPERSEDED));
         }
         if let Some(outgoing) = &self.outgoing {
             outgoing.peer.notify.register(cx);

@@ -175,14 +175,14 @@ fn touch<K: Ord + Copy, V: Default>(
     key: K,
     time: Instant,
 ) -> &mut V {
-    if table.len() >= MAX_SENDERS && !table.contains_key(&key) {
-        if let Some(earliest) = table
+    if table.len() >= MAX_SENDERS
+        && !table.contains_key(&key)
+        && let Some(earliest) = table
             .iter()
             .min_by_key(|(_, (time, _))| *time)
             .map(|(key, _)| *key)
-        {
-            table.remove(&earliest);
-        }
+    {
+        table.remove(&earliest);
     }
     let entry = table.entry(key).or_insert_with(|| (time, V::default()));
     entry.0 = time;

@@ -9,7 +9,8 @@ use crate::operators::plan::{as_function, as_sequence, visit_count};
 type Lease = (i64, i64);
 
 fn lease_key<K>(_: &K, &(owner, deadline): &Lease) -> Eval<Option<((i64,), [i64; 1])>> {
-    Ok(Some(((owner,), [add(deadline, 1)?])).filter(|_| owner >= 0))
+    let key = ((owner,), [add(deadline, 1)?]);
+    Ok((owner >= 0).then_some(key))
 }
 
 #[test]

@@ -173,7 +173,7 @@ fn next_partition(origin: &Origin<'_>, rng: &mut Rng) -> u16 {
 
     // A leader or a coordinator is at one end of most messages.
     let peers = origin.recent_peers(1);
-    let first_peer = peers & peers.wrapping_neg();
+    let first_peer = peers.isolate_lowest_one();
     match rng.u8(..4) {
         0 => rng.u16(..),
         1 => peers,
