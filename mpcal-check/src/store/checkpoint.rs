@@ -270,11 +270,8 @@ pub(crate) fn load(
             graph(&mut || input.block(), &mut greatest)?;
             break;
         }
-        let numbers = block
-            .as_chunks::<{ size_of::<u128>() }>()
-            .0
-            .iter()
-            .map(bytemuck::pod_read_unaligned);
+        let (chunks, _) = block.as_chunks();
+        let numbers = chunks.iter().copied().map(u128::from_ne_bytes);
         let states: Vec<_> = numbers.map(VisitedEntry::from_checkpoint).collect();
         visited.add_all(&states);
         if visited.is_full() {
