@@ -100,6 +100,9 @@ mpcal-runtime = {{ {runtime} }}
 [profile.release.package.mpcal-build]
 opt-level = 0
 
+[lints.cargo]
+unused_dependencies = "allow"
+
 [workspace]
 "#
     )

@@ -86,11 +86,13 @@ impl Template {
     fn manifest(self, name: &str, origin: &Origin) -> String {
         let [runtime, build, check] =
             ["mpcal-runtime", "mpcal-build", "mpcal-check"].map(|c| origin.dependency(c));
-        let features = if self == Self::Counter {
-            ""
+        let dependencies = if self == Self::Counter {
+            let tokio = r#"version = "1", features = ["macros", "rt-multi-thread", "time"]"#;
+            format!("mpcal-runtime = {{ {runtime} }}\ntokio = {{ {tokio} }}")
         } else {
-            r#", features = ["deploy"]"#
+            format!(r#"mpcal-runtime = {{ {runtime}, features = ["deploy"] }}"#)
         };
+
         format!(
             r#"[package]
 name = "{name}"
@@ -98,8 +100,7 @@ version = "0.1.0"
 edition = "2024"
 
 [dependencies]
-mpcal-runtime = {{ {runtime}{features} }}
-tokio = {{ version = "1", features = ["macros", "rt-multi-thread", "time"] }}
+{dependencies}
 
 [dev-dependencies]
 mpcal-check = {{ {check} }}
