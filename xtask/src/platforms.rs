@@ -11,7 +11,7 @@ use crate::{compat, tools};
 const TARGETS: [&str; 2] = ["x86_64-pc-windows-msvc", "aarch64-apple-darwin"];
 
 /// The version of Rust from conda-forge. A standard library works only with the compiler that built it.
-const CONDA_RUST: &str = "1.96";
+const CONDA_RUST: &str = env!("CARGO_PKG_RUST_VERSION");
 
 /// The dependencies whose build scripts compile C, which would need each platform's SDK.
 const NATIVE: [&str; 2] = ["libmimalloc-sys", "ring"];
