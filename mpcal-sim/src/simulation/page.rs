@@ -98,8 +98,25 @@ fn default_directory() -> PathBuf {
     let program = env::current_exe().unwrap_or_default();
     let profile = program
         .ancestors()
-        .find(|directory| directory.join("deps").is_dir());
+        .find(|directory| directory.join(".cargo-build-lock").is_file());
     profile
         .and_then(|profile| profile.parent())
         .map_or_else(env::temp_dir, |target| target.join("simulations"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pages_go_to_the_target_directory() {
+        let directory = default_directory();
+
+        assert!(directory.ends_with("simulations"), "{directory:?}");
+        assert!(
+            env::current_exe()
+                .unwrap()
+                .starts_with(directory.with_file_name(""))
+        );
+    }
 }
