@@ -63,12 +63,9 @@ impl Scratch {
         let mut rustc = Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
         for name in ["mpcal_runtime", "postcard", "serde", "serde_json", "tokio"] {
             rustc.arg(format!("--extern={name}={}", library(name).display()));
-            rustc.arg(format!(
-                "-Ldependency={}",
-                library(name).with_file_name("").display()
-            ));
         }
         rustc
+            .arg(mpcal_test_support::dependencies_argument())
             .args(["--edition=2021", emit, "src/main.rs"])
             .current_dir(&self.directory)
             .output()

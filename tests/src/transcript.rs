@@ -88,7 +88,9 @@ fn install(programs: &Path, name: &str, script: &str) {
 /// Returns the script that stands in for cargo.
 fn cargo(first: &Path) -> String {
     let built = first.with_file_name("").display().to_string();
-    format!("BUILT={built:?}\n{}", include_str!("transcript/cargo.sh"))
+    let dependencies = mpcal_test_support::dependencies_argument();
+    let script = include_str!("transcript/cargo.sh");
+    format!("BUILT={built:?}\nDEPENDENCIES={dependencies:?}\n{script}")
 }
 
 /// Returns a script that writes the files of `document` and runs `calls`, with a [`MARK`] before each one's output.

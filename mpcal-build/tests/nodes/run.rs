@@ -80,10 +80,7 @@ impl Run {
             .arg(programs.join(format!("{name}.rs")))
             .args(["--edition=2021", "--deny=warnings", "-o", "node"])
             .arg(format!("--extern=mpcal_runtime={}", runtime.display()))
-            .arg(format!(
-                "-Ldependency={}",
-                runtime.with_file_name("").display()
-            ))
+            .arg(mpcal_test_support::dependencies_argument())
             .env("OUT_DIR", self.directory.path())
             .run_in(&self.directory)
             .assert_success();
@@ -207,16 +204,15 @@ impl Drop for Run {
 
 /// Returns the newest build of the runtime with the feature `deploy`, which is no older than the one in this test.
 fn runtime_library() -> PathBuf {
-    let test = env::current_exe().expect("the test has a path");
-    let files = fs::read_dir(test.with_file_name("")).expect("the test is in a directory");
-
-    let library = |file: fs::DirEntry| {
-        let name = file.file_name().into_string().ok()?;
-        let stem = name.strip_prefix("lib")?.strip_suffix(".rlib")?;
-        let sources = fs::read_to_string(test.with_file_name(format!("{stem}.d"))).ok()?;
-        let is_match = stem.starts_with("mpcal_runtime-") && sources.contains("deploy/program.rs");
-        is_match.then_some((file.metadata().ok()?.modified().ok()?, file.path()))
+    let has_deploy = |library: &PathBuf| {
+        let name = library.file_name().unwrap().to_str().unwrap();
+        let dep_info = library
+            .with_file_name(&name["lib".len()..])
+            .with_extension("d");
+        fs::read_to_string(dep_info).is_ok_and(|sources| sources.contains("deploy/program.rs"))
     };
-    let newest = files.flatten().filter_map(library).max();
-    newest.expect("mpcal-build depends on the runtime").1
+
+    let builds = mpcal_test_support::library_builds("mpcal-runtime");
+    let newest = builds.into_iter().find(has_deploy);
+    newest.expect("mpcal-build depends on the runtime")
 }

@@ -8,6 +8,7 @@ use std::process::{Command, Stdio};
 use std::{env, fs};
 
 use anyhow::{Context, Result, ensure};
+use mpcal_test_support::{dependencies_argument, profile_directory};
 
 const LIBRARY: &str = "mpcal_deployment_fuzz";
 
@@ -22,10 +23,7 @@ pub(crate) struct BatchRunner {
 
 impl BatchRunner {
     pub(crate) fn new() -> Result<Self> {
-        let profile = env::current_exe()?
-            .parent()
-            .context("the executable has no directory")?
-            .to_owned();
+        let profile = profile_directory();
         let reports = profile.with_file_name("fuzz").join("deployments");
         let scratch = reports.join(format!("build-{}", std::process::id()));
 
@@ -89,11 +87,8 @@ impl BatchRunner {
             "--extern",
             &format!("{LIBRARY}={}", library.display()),
         ]);
-        rustc.arg(format!(
-            "-Ldependency={}",
-            self.profile.join("deps").display()
-        ));
         rustc
+            .arg(dependencies_argument())
             .arg("-L")
             .arg(&self.scratch)
             .arg("--out-dir")

@@ -1,5 +1,5 @@
 # A stand-in for cargo in the manual's sessions, where the real one would spend minutes on dependencies.
-# BUILT is the directory of the workspace's executables.
+# BUILT is the directory of the workspace's executables, and DEPENDENCIES is the argument with which rustc finds its libraries.
 set -eu
 
 # The crates of `mpcal-build init` are already built.
@@ -17,7 +17,7 @@ fi
 
 # The tutorial's crate is compiled from the reader's files, against the workspace's libraries. A library may have
 # several builds, whose traits differ. Those that fit together are the ones whose hashes `mpcal_tests` records.
-tests=$(ls -t "$BUILT"/deps/libmpcal_tests-*.rmeta | while read -r metadata; do
+tests=$(ls -t "$BUILT"/build/mpcal-tests/*/out/libmpcal_tests-*.rmeta | while read -r metadata; do
     if test -f "${metadata%.rmeta}.rlib"; then echo "$metadata"; break; fi
 done)
 
@@ -26,12 +26,12 @@ compile() {
     table=$1
     shift
     for name in $(sed -n "/^\[$table\]/,/^\$/s/ = .*//p" Cargo.toml | tr - _); do
-        for library in "$BUILT/deps/lib$name"-*.rlib; do
+        for library in "$BUILT"/build/*/*/out/"lib$name"-*.rlib; do
             hash=${library##*-}
             if LC_ALL=C grep -qF "${hash%.rlib}" "$tests"; then set -- "$@" --extern "$name=$library"; fi
         done
     done
-    rustc --edition 2024 -D warnings -C strip=debuginfo -C codegen-units=1 -L "dependency=$BUILT/deps" "$@"
+    rustc --edition 2024 -D warnings -C strip=debuginfo -C codegen-units=1 "$DEPENDENCIES" "$@"
 }
 
 for path in $(sed -n 's/.*path = "\([^"]*\)".*/\1/p' Cargo.toml); do

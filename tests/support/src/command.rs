@@ -6,7 +6,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
-use crate::Process;
+use crate::{Process, profile_directory};
 
 /// Returns the path of the program `name`. Cargo keeps it current only for the tests of the program's package.
 pub fn executable(name: &str) -> PathBuf {
@@ -14,10 +14,8 @@ pub fn executable(name: &str) -> PathBuf {
         return path.into();
     }
 
-    // The test was started without cargo. It is in `deps`, one level below the programs.
-    let mut deps = env::current_exe().expect("the test has a path");
-    deps.pop();
-    deps.with_file_name(format!("{name}{}", env::consts::EXE_SUFFIX))
+    // The test was started without cargo.
+    profile_directory().join(format!("{name}{}", env::consts::EXE_SUFFIX))
 }
 
 /// Returns a command that runs `program` with the whitespace-separated `arguments`.

@@ -3,6 +3,7 @@
 //! This crate depends on no product crate, because it is built before `xtask`. Depend on it by path and without a
 //! version, so that `cargo package` drops the dependency. Its functions panic on failure, as a test would.
 
+mod build_directory;
 mod campaign;
 mod cluster;
 mod command;
@@ -13,6 +14,7 @@ mod process;
 mod random;
 mod releases;
 
+pub use self::build_directory::{dependencies_argument, library_builds, profile_directory};
 pub use self::campaign::{Campaign, env_number};
 pub use self::cluster::Cluster;
 pub use self::command::{CommandExt, OutputExt, command, executable, java, mpcal_build, text};
