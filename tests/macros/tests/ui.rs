@@ -11,7 +11,8 @@ const WITHOUT_SNAPSHOT: [(&str, &[&str]); 2] = [
         "tests/ui/nickname_is_a_number.rs",
         &[
             "Str: From<{integer}>` is not satisfied",
-            "Str` implements `From<&str>`",
+            "Str` implements trait `From<T>`",
+            "`From<&str>`",
             "required by this bound in `Member::new`",
         ],
     ),
