@@ -95,6 +95,14 @@ fn check_release(
             current.insert(released.to_owned());
         }
     }
+
+    // Releases up to 0.1.4 have edition 2021, in which a result captures fewer lifetimes without a `use` bound.
+    let implicit: Vec<_> = current
+        .iter()
+        .filter_map(|line| without_captures(line))
+        .collect();
+    current.extend(implicit);
+
     let missing: Vec<_> = frozen.difference(&current).map(String::as_str).collect();
     ensure!(
         missing.is_empty(),
@@ -107,6 +115,13 @@ fn check_release(
         frozen.len()
     );
     Ok(())
+}
+
+/// Returns a line of the listing without its bound `use<…>`, or `None` if it has none.
+fn without_captures(line: &str) -> Option<String> {
+    let (before, rest) = line.split_once(" + use<")?;
+    let (_, after) = rest.split_once('>')?;
+    Some(format!("{before}{after}"))
 }
 
 /// Prints the public items of the working tree, or those that a release of a commit promises to keep.
