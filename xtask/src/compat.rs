@@ -119,8 +119,8 @@ fn check_release(
 
 /// Returns a line of the listing without its bound `use<…>`, or `None` if it has none.
 fn without_captures(line: &str) -> Option<String> {
-    let (before, rest) = line.split_once(" + use<")?;
-    let (_, after) = rest.split_once('>')?;
+    let (before, rest) = line.split_once(r#" + {"use":["#)?;
+    let (_, after) = rest.split_once("]}")?;
     Some(format!("{before}{after}"))
 }
 

@@ -173,10 +173,6 @@ impl Signatures<'_> {
                 )
             }
             ("outlives", lifetime) => text(lifetime).to_owned(),
-            ("use", captures) => {
-                let name = |capture: &Value| text(variant(capture).1).to_owned();
-                format!("use<{}>", join(captures, ", ", name))
-            }
             _ => bound.to_string(),
         })
     }

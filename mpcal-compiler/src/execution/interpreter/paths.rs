@@ -213,7 +213,7 @@ impl<'p> PathFinder<'p> {
     pub fn sections(
         &self,
         process: &Process,
-    ) -> impl Iterator<Item = (&'p str, Span)> + use<'p, '_> {
+    ) -> impl Iterator<Item = (&'p str, Span)> + '_ + use<'p, '_> {
         let all: Vec<_> = self.program.sections(process).collect();
         all.into_iter()
             .map(|section| (&*section.label, self.extent(section)))
