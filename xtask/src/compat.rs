@@ -50,6 +50,10 @@ const GENERALIZED: [(&str, &str); 6] = [
     ),
 ];
 
+/// The current lines of the functions that were released in edition 2021, and whose `impl Trait` result needs a bound
+/// `use<…>` to capture the same lifetimes in edition 2024.
+const PRECISE_CAPTURES: &str = include_str!("compat/captures.txt");
+
 /// Compiles the frozen examples with their own manifests and tests, and runs those of the oldest release.
 pub(crate) fn run_examples() -> Result<()> {
     for release in RELEASES {
@@ -96,12 +100,15 @@ fn check_release(
         }
     }
 
-    // Releases up to 0.1.4 have edition 2021, in which a result captures fewer lifetimes without a `use` bound.
-    let implicit: Vec<_> = current
-        .iter()
-        .filter_map(|line| without_captures(line))
-        .collect();
-    current.extend(implicit);
+    // Without its bound, such a function would have the released line again, but capture more lifetimes.
+    for precise in PRECISE_CAPTURES.lines() {
+        let released = without_captures(precise).context("a line of captures.txt has no bound")?;
+        if current.contains(precise) {
+            current.insert(released);
+        } else {
+            current.remove(&released);
+        }
+    }
 
     let missing: Vec<_> = frozen.difference(&current).map(String::as_str).collect();
     ensure!(
