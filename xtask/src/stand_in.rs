@@ -1,18 +1,11 @@
 //! Copies of this program for cargo to run. They stand in for rustdoc or wrap rustc.
 
 use std::path::PathBuf;
-use std::process::Command;
 use std::{env, fs};
 
 use anyhow::Result;
 
 use crate::repository::target_directory;
-
-/// Makes `cargo` run this program as rustdoc. Tasks that run at the same time need different names.
-pub(crate) fn install(cargo: &mut Command, name: &str) -> Result<()> {
-    cargo.env("RUSTDOC", copy(name)?);
-    Ok(())
-}
 
 /// Returns the path of a new copy of this program. Tasks that run at the same time need different names.
 pub(crate) fn copy(name: &str) -> Result<PathBuf> {

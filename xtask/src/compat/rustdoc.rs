@@ -31,7 +31,7 @@ pub(crate) fn current(mut cargo: Command) -> Result<Files> {
     }
     fs::create_dir_all(&output)?;
 
-    crate::stand_in::install(&mut cargo, "json")?;
+    cargo.env("RUSTDOC", crate::stand_in::copy("json")?);
     cargo.args(["test", "--workspace", "--doc", "--locked", "--quiet"]);
     run(cargo.env(OUTPUT, &output))?;
     Ok(files(published()?, &output))
