@@ -1,4 +1,4 @@
-//! Tests of `mpcal!` with a built-in module, and with files that are not plain UTF-8.
+//! Tests of `mpcal!` with a built-in module, a keyword in a path, and files that are not plain UTF-8.
 
 mod inline {
     mpcal_macros::mpcal! { r#"
@@ -24,6 +24,27 @@ mod forbidding {
 #[forbid(unused_must_use)]
 mod legacy {
     mpcal_macros::mpcal!("tests/models/legacy.tla");
+}
+
+mod r#gen {
+    pub(crate) type Order = u8;
+}
+
+mod keyword {
+    mpcal_macros::mpcal! { r#"
+        ---- MODULE keyword ----
+        \* @rust: (crate::gen::Order, bool);
+        CONSTANT Orders
+        (* --mpcal keyword {
+          archetype A(ref x) { a: await x \in Orders; }
+        } *)
+        ====
+    "# }
+}
+
+#[test]
+fn an_annotation_can_name_a_module_gen() {
+    assert_eq!(*keyword::Orders::new((7, true)), (7, true));
 }
 
 #[test]

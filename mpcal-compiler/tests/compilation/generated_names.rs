@@ -171,3 +171,17 @@ fn the_listing_tells_apart_two_types_that_are_named_alike() {
         assert!(listing.contains(definition), "{listing}");
     }
 }
+
+#[test]
+fn a_resource_can_be_in_a_module_gen() {
+    let model = compilation(
+        r"
+        \* @resource: crate::gen::general::Queue<_>;
+        mapping macro Queue { read { yield $variable; } write { yield $value; } }
+        archetype A(ref x) { a: x := 1; }
+        variables v = 0;
+        process (p = 1) == instance A(ref v) mapping v via Queue;",
+    );
+    let rust = model.rust().unwrap();
+    assert!(rust.contains("crate::r#gen::general::Queue<_>"), "{rust}");
+}

@@ -27,7 +27,7 @@ use super::code::{Code, GlobalAccess, Scope, ValueCategory};
 use super::constants::ProductionMethods;
 use super::expression::{Rust, TemplatePart, rust};
 use super::name_allocator::NameSet;
-use super::names::{ident, pascal, snake};
+use super::names::{escape_gen, ident, pascal, snake};
 use crate::base::edition::Edition;
 use crate::base::source::Sources;
 use crate::ir::normal::Step;
@@ -326,7 +326,7 @@ impl Emitter<'_> {
                 resource: mapping.filter(|_| !self.model.is_closed).and_then(|id| {
                     let (path, _) =
                         resource::find(self.source, &self.model.mapping_macros[id.index()])?;
-                    path.parse().ok()
+                    path.parse().ok().map(escape_gen)
                 }),
                 types: self.types.refs.get(parameter)?,
                 usage: self.find_mapping_use(

@@ -1,6 +1,6 @@
-//! Case conversion from the model's names to valid Rust identifiers.
+//! Conversion of the model's names to valid Rust identifiers.
 
-use proc_macro2::{Ident, Span};
+use proc_macro2::{Group, Ident, Span, TokenStream, TokenTree};
 use unicode_ident::{is_xid_continue, is_xid_start};
 
 /// Splits a name into lower-case words. `serverReceive`, `SERVER_RECEIVE` and `ServerReceive` all give `server` and
@@ -75,6 +75,19 @@ pub(super) fn ident(name: &str) -> Ident {
         _ if KEYWORDS.contains(&name) => Ident::new_raw(name, Span::call_site()),
         _ => Ident::new(name, Span::call_site()),
     }
+}
+
+/// Escapes `gen` in the type of a `@rust` or `@resource` annotation, which has no syntax for raw identifiers.
+///
+/// `gen` is a keyword only since Rust's 2024 edition, and a common name for a module of generated code. The output of
+/// `mpcal!` has the edition of `mpcal-macros`, so even a crate of an older edition needs the escape.
+pub(super) fn escape_gen(tokens: TokenStream) -> TokenStream {
+    let escape = |token| match token {
+        TokenTree::Ident(name) if name == "gen" => ident("gen").into(),
+        TokenTree::Group(group) => Group::new(group.delimiter(), escape_gen(group.stream())).into(),
+        other => other,
+    };
+    tokens.into_iter().map(escape).collect()
 }
 
 #[cfg(test)]

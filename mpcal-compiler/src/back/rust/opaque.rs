@@ -10,7 +10,7 @@ use quote::quote;
 use super::analysis::opaque_sets::{TestableSet, testable};
 use super::code::{Code, Scope};
 use super::expression::{Precedence, Rust, rust};
-use super::names::ident;
+use super::names::{escape_gen, ident};
 use super::{Emitter, docs};
 use crate::base::operators::{Op, Operator};
 use crate::base::symbol::Symbol;
@@ -36,9 +36,8 @@ impl Emitter<'_> {
             // Closed code is built without the user's crate, and only handles samples.
             let (rust, codec) = match opaque.rust.filter(|_| !self.model.is_closed) {
                 Some(text) => {
-                    let rust: syn::Type =
-                        syn::parse_str(&text).expect("the annotation was checked");
-                    (quote!(#rust), quote!(rt::MessagePack))
+                    let rust = text.parse().expect("the annotation was checked");
+                    (escape_gen(rust), quote!(rt::MessagePack))
                 }
                 None => (quote!(rt::Bytes), quote!(rt::Raw)),
             };
