@@ -118,9 +118,11 @@ impl Unit {
             let pair = words.windows(2).find(|pair| pair[0] == flag)?;
             Some(&pair[1])
         };
-        let suffix = words
-            .iter()
-            .find_map(|word| word.strip_prefix("extra-filename="))?;
+        let option = |prefix: &str| words.iter().find_map(|word| word.strip_prefix(prefix));
+
+        // Cargo passes `-C metadata` for every unit, but no suffix for a program or a build script.
+        option("metadata=")?;
+        let suffix = option("extra-filename=").unwrap_or_default();
         let file = [value_of("--crate-name")?, suffix, env::consts::EXE_SUFFIX].concat();
 
         // Cargo puts the source file after the edition. A benchmark without a harness has only `--cfg test`.
@@ -159,8 +161,7 @@ mod tests {
 
     #[test]
     fn tests_and_benchmarks_are_told_from_other_units() {
-        let line =
-            "rustc --crate-name a --edition=2021 a/b.rs -C extra-filename=-1f --out-dir deps";
+        let line = "rustc --crate-name a --edition=2021 a/b.rs -C metadata=2e -C extra-filename=-1f --out-dir deps";
         for (flags, is_test) in [("--test", true), ("--cfg test", true), ("--cfg tlc", false)] {
             let expected = Unit {
                 source: "a/b.rs".to_owned(),
@@ -170,5 +171,14 @@ mod tests {
             assert_eq!(unit(&format!("{line} {flags}")), Some(expected));
         }
         assert_eq!(unit("rustc -vV"), None);
+    }
+
+    #[test]
+    fn a_build_script_is_a_unit_but_its_probe_is_not() {
+        let probe = "rustc --crate-name a --edition=2024 build.rs --out-dir out";
+        assert_eq!(unit(probe), None);
+
+        let script = unit(&format!("{probe} -C metadata=2e")).unwrap();
+        assert_eq!(script.source, "build.rs");
     }
 }
