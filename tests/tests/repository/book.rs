@@ -320,7 +320,7 @@ fn strict_section() -> String {
     );
     format!(
         "\n## strict\n\n`strict` is not a code but a group, which `--deny` and `Config::deny` accept. It has the \
-         warnings that a program may not behave as its checked model does.\n\n\
+         main warnings that a program may not behave as its checked model does.\n\n\
          In both editions:\n\n{always}\n\nOnly in edition 2:\n\n{newer}\n"
     )
 }
