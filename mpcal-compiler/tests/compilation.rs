@@ -10,6 +10,8 @@ mod costs;
 mod generated_names;
 #[path = "compilation/inboxes.rs"]
 mod inboxes;
+#[path = "compilation/named_statements.rs"]
+mod named_statements;
 #[path = "compilation/operator_types.rs"]
 mod operator_types;
 #[path = "compilation/readable_rust.rs"]

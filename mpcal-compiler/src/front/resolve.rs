@@ -288,12 +288,19 @@ impl<'a> ModelBuilder<'a, '_> {
         }
     }
 
-    /// Returns `true` if `assumption` needs a [supplement](community::is_supplement) or an operator of the checker.
-    /// Nodes leave it to the checker, because it would change the types and the checks of a released program.
+    /// Returns `true` if `assumption` needs a [supplement](community::is_supplement) or an operator of the checker, or a
+    /// named statement in a module that tolerates unknown names. Nodes leave it to the checker, because it would change the
+    /// types and the checks of a released program.
     fn uses_supplement(&self, assumption: &Expr) -> bool {
+        let statement_names = &self.program().statement_names;
+        let is_statement =
+            |id: OperatorId| statement_names.contains(&self.model.operators[id.index()].span);
+        let is_tolerant = self.tolerates_unknown_names();
+
         let mut is_found = false;
         production::walk(&self.model, vec![assumption], &mut |e, pending| {
             is_found |= community::is_supplement(self.source.file(e.span))
+                || matches!(e.kind, ExprKind::Call(id, _) if is_tolerant && is_statement(id))
                 || matches!(e.kind, ExprKind::Builtin(op, _) if op.id == operators::Op::CheckerOnly);
             e.each_child(&mut |child| pending.push(child));
         });

@@ -151,6 +151,9 @@ pub(crate) fn append(
         if !is_translation {
             model_module.units.extend(module.units);
             model_module.instantiates.extend(module.instantiates);
+            model_module
+                .named_statements
+                .extend(module.named_statements);
         }
     }
 

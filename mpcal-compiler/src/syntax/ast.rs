@@ -32,6 +32,9 @@ pub(crate) struct Module {
     pub translation: Vec<Unit>,
     /// The modules named after any `INSTANCE` in this module, including those in a `LET` or in the MPCal block.
     pub instantiates: Vec<Name>,
+    /// The named assumptions, axioms and theorems, each as a definition of its formula. This list is empty for a module
+    /// that is parsed verbatim, whose units keep those names.
+    pub named_statements: Vec<Definition>,
 }
 
 /// A declaration or definition in a module, a `define` section or a `LET`. The TLA+ grammar calls this a unit.
@@ -94,6 +97,29 @@ pub(crate) struct Statement {
     pub is_assumption: bool,
     /// `true` for an `AXIOM`, which a proof assumes and a search ignores.
     pub is_axiom: bool,
+}
+
+impl Statement {
+    /// Returns the definition that the statement's name stands for, or `None` if it lacks a name or a formula.
+    pub(super) fn definition(&self) -> Option<Definition> {
+        let name = self.name.clone()?;
+        let body = self.body.clone()?;
+        Some(Definition {
+            span: name.span.to(body.span),
+            name,
+            parameters: Vec::new(),
+            domain: None,
+            body,
+            local: false,
+        })
+    }
+
+    /// Returns the unit that replaces the statement in a module that is not parsed verbatim.
+    pub(super) fn into_unnamed(self) -> Unit {
+        let is_assumed = self.is_assumption || self.is_axiom;
+        let condition = self.body.filter(|_| is_assumed);
+        condition.map_or(Unit::Opaque, Unit::Assume)
+    }
 }
 
 /// A module instantiation: `I(a) == INSTANCE M WITH x <- e`.

@@ -80,6 +80,11 @@ fn module(start: Tokens<'_>) -> Res<'_, Module> {
             TokenKind::ModuleEnd => return Ok((i.skip(1), module)),
             TokenKind::Separator if !i.skip(1).is_word("MODULE") => i = i.skip(1),
             _ => match nested(i, unit) {
+                Ok((rest, Unit::Statement(statement))) if !i.cx.is_verbatim => {
+                    module.named_statements.extend(statement.definition());
+                    module.units.push(statement.into_unnamed());
+                    i = rest;
+                }
                 Ok((rest, unit)) => {
                     module.units.push(unit);
                     i = rest;
@@ -112,7 +117,10 @@ pub(super) fn definitions(mut i: Tokens<'_>) -> Res<'_, Vec<Unit>> {
         && !(i.is_word("end") && i.skip(1).is_word("define"))
     {
         let (rest, found) = unit(i)?;
-        units.push(found);
+        units.push(match found {
+            Unit::Statement(statement) if !i.cx.is_verbatim => statement.into_unnamed(),
+            other => other,
+        });
         i = rest;
         while i.is_symbol(";") {
             i = i.skip(1);
@@ -165,9 +173,6 @@ fn unit(i: Tokens<'_>) -> Res<'_, Unit> {
         keyword @ ("ASSUME" | "ASSUMPTION" | "AXIOM") => {
             let (rest, (name, body)) =
                 (opt(terminated(name, symbol("=="))), expr).parse(i.skip(1))?;
-            if !i.cx.is_verbatim {
-                return Ok((rest, Unit::Assume(body)));
-            }
             Ok((
                 rest,
                 Unit::Statement(Statement {

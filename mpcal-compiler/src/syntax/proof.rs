@@ -26,16 +26,12 @@ pub(super) fn theorem(i: Tokens<'_>) -> Res<'_, Unit> {
         (statement(i)?.0, None)
     };
     let (i, ()) = optional_proof(i.within_proof(true), OUTSIDE)?;
-    let unit = if i.cx.is_verbatim {
-        Unit::Statement(Statement {
-            name,
-            body,
-            is_assumption: false,
-            is_axiom: false,
-        })
-    } else {
-        Unit::Opaque
-    };
+    let unit = Unit::Statement(Statement {
+        name,
+        body,
+        is_assumption: false,
+        is_axiom: false,
+    });
     Ok((i.within_proof(false), unit))
 }
 

@@ -51,6 +51,8 @@ pub(crate) struct Program<'a> {
     /// The name and the parameters of each expression label.
     pub labels: HashMap<Span, (Symbol, Vec<BoundId>)>,
     pub locals: Vec<Local>,
+    /// The span of each name of an assumption or theorem that the lenient rules have declared.
+    pub statement_names: HashSet<Span>,
     imports: HashMap<(InstanceId, EntityId), EntityId>,
 }
 
@@ -176,6 +178,8 @@ pub(crate) struct Module<'a> {
     pub axioms: Vec<Expr>,
     /// The module's own assumptions under the lenient rules, which leave them to the block.
     pub unresolved_assumptions: Vec<&'a ast::Expr>,
+    /// The module's own named statements under the lenient rules, which declare them last.
+    pub named_statements: &'a [ast::Definition],
     /// The modules that this one extends, directly or indirectly, each after those that it extends.
     pub extended: Vec<ModuleId>,
     /// The operators that are declared `RECURSIVE` under the lenient rules.
@@ -225,6 +229,7 @@ impl<'a> Program<'a> {
             modules: Vec::new(),
             labels: HashMap::new(),
             locals: Vec::new(),
+            statement_names: HashSet::new(),
             imports: HashMap::new(),
         }
     }

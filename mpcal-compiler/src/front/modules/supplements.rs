@@ -1,18 +1,20 @@
-//! The names of built-in modules that a model sees only if it has no other meaning for them.
+//! The names that a model sees only if it has no other meaning for them.
 //!
-//! These are the operators that only the checker implements, the definitions of modules such as `Graphs`, and the names
-//! that a community module passes on from another. Released models define such names themselves, and `MODEL_HASH`
-//! depends on the path by which a definition is imported. This pass therefore runs last, and only fills gaps.
+//! These are the operators that only the checker implements, the definitions of modules such as `Graphs`, the names that
+//! a community module passes on from another, and the names of assumptions and theorems.
+//!
+//! Released models define such names themselves, and `MODEL_HASH` depends on the path by which a definition is imported.
+//! This pass therefore runs last, and only fills gaps.
 
 use std::collections::HashSet;
 
-use super::Resolver;
 use super::program::{EntityId, EntityKind, Member, ModuleId};
+use super::{PostponedUnit, Resolver};
 use crate::base::operators::{CHECKER_ONLY, OPERATORS};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::front::community;
-use crate::syntax::ast::{Block, ProcessKind};
+use crate::syntax::ast::{Block, Name, ProcessKind};
 
 impl Resolver<'_> {
     /// Completes the symbol tables under the lenient rules.
@@ -27,6 +29,9 @@ impl Resolver<'_> {
 
         // Until the translation exists, its variables are free names in the user's modules.
         let variables = self.input.block.map(variable_names).unwrap_or_default();
+        for module in 0..self.program.modules.len() {
+            self.declare_statements(module, &variables);
+        }
 
         // A module is resolved before its importers, so one pass suffices.
         for id in 0..self.program.instances.len() {
@@ -79,6 +84,25 @@ impl Resolver<'_> {
                     .add(name, Span::default(), module, parameters, kind);
                 self.export(module, name, entity);
             }
+        }
+    }
+
+    /// Declares the named statements of `module` as definitions, unless they are named like one of the block's `variables`.
+    fn declare_statements(&mut self, module: ModuleId, variables: &HashSet<Symbol>) {
+        for text in self.program.modules[module].named_statements {
+            let Name { text: name, span } = text.name;
+            if self.program.lookup(module, &name).is_some() || variables.contains(&name) {
+                continue;
+            }
+
+            let entity = self
+                .program
+                .add(name, span, module, Vec::new(), EntityKind::Pending);
+            self.program.entity_mut(entity).syntax = Some(text);
+            self.program.statement_names.insert(span);
+            self.export(module, name, entity);
+            self.postponed
+                .push((module, PostponedUnit::Definition(entity, text)));
         }
     }
 

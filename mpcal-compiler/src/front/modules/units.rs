@@ -170,6 +170,7 @@ impl<'a> Resolver<'a> {
             is_replaceable: is_built_in && community::is_replaceable(&name),
             is_supplement: !self.is_strict()
                 && community::is_supplement(self.input.sources.file(span)),
+            named_statements: &text.named_statements,
             ..Module::default()
         });
         let outer = std::mem::replace(&mut self.site.module, id);
