@@ -177,7 +177,7 @@ fn a_formatted_algorithm_keeps_its_translation() {
 }
 
 /// The files of the corpus whose algorithm is invalid, each with the reason.
-const INVALID: [(&str, &str); 7] = [
+const INVALID: [(&str, &str); 9] = [
     (
         "test-model/CallGotoUnlabeledTest.tla",
         "`pcal.trans` reports missing labels",
@@ -185,6 +185,14 @@ const INVALID: [(&str, &str); 7] = [
     (
         "test-model/Github358.tla",
         "`pcal.trans` reports a syntax error",
+    ),
+    (
+        "test-model/Github1524MissingLabel.tla",
+        "`pcal.trans` reports an unknown label",
+    ),
+    (
+        "test-model/Github1524OtherProcess.tla",
+        "`pcal.trans` reports a jump into another process",
     ),
     (
         "test-model/MissingBodyInWhile.tla",

@@ -7,8 +7,12 @@ use mpcal_test_support::CommandExt;
 use mpcal_tests::tier::is_nightly;
 use mpcal_tests::{Tools, files, fixtures, mpcal_build};
 
-/// The verdicts that start a line of a syntax fixture. A `!` marks a snippet on which SANY is known to be wrong.
+/// The verdicts that start a line of a syntax fixture. A `!` marks a snippet on which SANY is known to be wrong, or that
+/// has the [`EXTENSION`].
 const VERDICTS: [&str; 4] = ["ok", "no", "ok!", "no!"];
+
+/// The title of SANY's test of `.5`. TLA+ no longer allows that literal, but released models may contain it.
+const EXTENSION: &str = "Decimal No Leading Zero";
 
 /// One line of a syntax fixture, wrapped in a module.
 struct Snippet {
@@ -194,7 +198,8 @@ fn corpus_differs(title: &str, module: &str) -> Option<String> {
         .err()
         .map(ToString::to_string)
         .unwrap_or_default();
-    (parsed.is_ok() == title.contains(":error")).then(|| format!("{title}\n{module}\n{report}"))
+    let is_accepted = !title.contains(":error") || title.starts_with(EXTENSION);
+    (parsed.is_ok() != is_accepted).then(|| format!("{title}\n{module}\n{report}"))
 }
 
 /// The parser accepts the Unicode operators that newer versions of SANY accept.
