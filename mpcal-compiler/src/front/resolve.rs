@@ -106,6 +106,11 @@ struct ModelBuilder<'a, 'd> {
     in_definition: bool,
     /// `true` while resolving the initializer of a global variable.
     in_global_initial: bool,
+    /// `true` while resolving text that is left out if it has an unknown name. Released models compile without such text,
+    /// and would get other types and another hash with it, so the names of assumptions and theorems stay unknown there.
+    in_optional_text: bool,
+    /// The name in the header of each module that was read for an import.
+    library_headers: &'a [Span],
     /// Placeholder variables, by name, through which properties read `pc` and the other names that the TLA+ translation
     /// adds. The map is empty until the properties are resolved.
     observed: HashMap<Symbol, VariableId>,
@@ -180,6 +185,8 @@ pub(crate) fn resolve(
         macros: Macros::default(),
         in_definition: false,
         in_global_initial: false,
+        in_optional_text: false,
+        library_headers: &block.linkage.modules,
         observed: HashMap::new(),
         has_ended: None,
         configuration,
@@ -265,6 +272,7 @@ impl<'a> ModelBuilder<'a, '_> {
         let extended = self.program().modules[root].extended.clone();
         for module in extended.into_iter().chain([root]) {
             self.module = module;
+            self.in_optional_text = module != root || self.tolerates_unknown_names();
             for assumption in self.program().modules[module]
                 .unresolved_assumptions
                 .clone()
@@ -277,7 +285,7 @@ impl<'a> ModelBuilder<'a, '_> {
                     self.model.assumes.push(e);
                 } else if is_valid {
                     self.model.extended_assumes.push(e);
-                } else if module != root || self.tolerates_unknown_names() {
+                } else if self.in_optional_text {
                     // The block does not depend on this assumption, so its errors are discarded.
                     self.out.truncate(before);
                     let why = "it uses a name that cannot be resolved";
@@ -286,21 +294,15 @@ impl<'a> ModelBuilder<'a, '_> {
                 }
             }
         }
+        self.in_optional_text = false;
     }
 
-    /// Returns `true` if `assumption` needs a [supplement](community::is_supplement) or an operator of the checker, or a
-    /// named statement in a module that tolerates unknown names. Nodes leave it to the checker, because it would change the
-    /// types and the checks of a released program.
+    /// Returns `true` if `assumption` needs a [supplement](community::is_supplement) or an operator of the checker.
+    /// Nodes leave it to the checker, because it would change the types and the checks of a released program.
     fn uses_supplement(&self, assumption: &Expr) -> bool {
-        let statement_names = &self.program().statement_names;
-        let is_statement =
-            |id: OperatorId| statement_names.contains(&self.model.operators[id.index()].span);
-        let is_tolerant = self.tolerates_unknown_names();
-
         let mut is_found = false;
         production::walk(&self.model, vec![assumption], &mut |e, pending| {
             is_found |= community::is_supplement(self.source.file(e.span))
-                || matches!(e.kind, ExprKind::Call(id, _) if is_tolerant && is_statement(id))
                 || matches!(e.kind, ExprKind::Builtin(op, _) if op.id == operators::Op::CheckerOnly);
             e.each_child(&mut |child| pending.push(child));
         });

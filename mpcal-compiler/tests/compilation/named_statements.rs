@@ -1,46 +1,148 @@
 //! The names of assumptions and theorems, which must not change the programs of models that compiled without them.
 
-use super::{codes, module};
+use mpcal_compiler::{Compilation, Options, Source};
 
-/// Returns the Rust of a model whose module has `units`.
-fn rust(extends: &str, units: &str) -> String {
-    let model = module(&format!(
-        "---- MODULE m ----
-        EXTENDS {extends}
-        CONSTANT N
-        (* --mpcal M {{
-          archetype A() variables count = N; {{ a: count := count + 1; }}
-          process (p = 1) == instance A();
-        }} *)
-        {units}
-        ===="
-    ));
-    let rust = model
-        .rust()
-        .unwrap_or_else(|| panic!("{:?}", codes(&model)));
-    rust.to_owned()
+use super::codes;
+
+/// The parts of a model whose archetype stores `N` and `Limit`.
+#[derive(Clone, Copy, Default)]
+struct Model<'a> {
+    /// The modules to extend besides `Naturals`, each after a comma.
+    extends: &'a str,
+    /// The units below the block.
+    units: &'a str,
+    /// The units of the module `Base`.
+    base: &'a str,
+    items: &'a str,
+    configuration: &'a str,
+}
+
+impl Model<'_> {
+    fn compile(self) -> Compilation {
+        let Self {
+            extends,
+            units,
+            base,
+            items,
+            configuration,
+        } = self;
+        let text = format!(
+            "---- MODULE m ----
+            EXTENDS Naturals{extends}
+            CONSTANT N
+            Limit == 7
+            (* --mpcal M {{
+              {items}
+              archetype A() variables stored = N, limit = Limit; {{ a: skip; }}
+              process (p = 1) == instance A();
+            }} *)
+            {units}
+            ===="
+        );
+        let base = format!("---- MODULE Base ----\nEXTENDS Naturals\n{base}\n====");
+        let read = |name: &str| (name == "Base").then(|| ("Base.tla".to_owned(), base.clone()));
+        let options = Options {
+            configuration: Some(Source::new("m.cfg", configuration)),
+            ..Options::default()
+        };
+        Compilation::new(Source::new("m.tla", text), &read, options)
+    }
+
+    fn rust(self) -> String {
+        let model = self.compile();
+        let rust = model.rust().map(str::to_owned);
+        rust.unwrap_or_else(|| panic!("{}", model.report(false)))
+    }
+
+    /// Checks that the Rust is the same if no theorem is named `IsLarge`.
+    #[track_caller]
+    fn assert_ignores_theorem(self) {
+        let [units, base] =
+            [self.units, self.base].map(|text| text.replace("IsLarge ==", "IsOther =="));
+        assert_ne!((&*units, &*base), (self.units, self.base));
+        let unnamed = Model {
+            units: &units,
+            base: &base,
+            ..self
+        };
+        assert_eq!(self.rust(), unnamed.rust());
+    }
 }
 
 #[test]
 fn a_node_checks_a_theorem_that_is_assumed_by_name() {
-    let stated = "THEOREM IsLarge == N > 4711";
-    assert!(!rust("Naturals", stated).contains("4711"));
-    assert!(rust("Naturals", &format!("{stated} ASSUME IsLarge")).contains("4711"));
+    let rust = |units| {
+        Model {
+            units,
+            ..Model::default()
+        }
+        .rust()
+    };
+    assert!(!rust("THEOREM IsLarge == N > 4711").contains("4711"));
+    assert!(rust("THEOREM IsLarge == N > 4711 ASSUME IsLarge").contains("4711"));
 }
 
 #[test]
-fn a_module_that_tolerates_unknown_names_leaves_that_to_the_checker() {
-    let stated = "THEOREM IsLarge == N > 4711";
-    assert_eq!(
-        rust("Naturals, Graphs", &format!("{stated} ASSUME IsLarge")),
-        rust("Naturals, Graphs", stated)
-    );
+fn an_assumption_that_was_left_out_changes_no_type() {
+    let model = Model {
+        extends: ", Graphs",
+        units: "THEOREM IsLarge == N > 4711 ASSUME IsLarge",
+        ..Model::default()
+    };
+    model.assert_ignores_theorem();
+
+    let model = Model {
+        extends: ", Base",
+        base: "CONSTANT K THEOREM IsLarge == K > 4711 ASSUME IsLarge",
+        items: "archetype B() variables k = K; { b: skip; }",
+        ..Model::default()
+    };
+    model.assert_ignores_theorem();
+}
+
+#[test]
+fn an_override_that_was_ignored_changes_no_hash() {
+    let model = Model {
+        units: "THEOREM IsLarge == N > 4711 Other == IF IsLarge THEN 1 ELSE 2",
+        configuration: "CONSTANT N = 4 Limit <- Other",
+        ..Model::default()
+    };
+    model.assert_ignores_theorem();
+}
+
+#[test]
+fn an_instance_in_a_let_keeps_its_name() {
+    let model = Model {
+        base: "Op(a) == a + 1",
+        items: "define { F(a) == LET IsLarge == INSTANCE Base IN IsLarge!Op(a) }
+            archetype B() variables k = F(1); { b: k := F(k); }",
+        units: "THEOREM IsLarge == TRUE",
+        ..Model::default()
+    };
+    model.assert_ignores_theorem();
 }
 
 #[test]
 fn other_meanings_of_a_name_prevail() {
-    assert_eq!(
-        rust("Naturals", "THEOREM count == FALSE THEOREM N == FALSE"),
-        rust("Naturals", "")
-    );
+    let rust = |units| {
+        Model {
+            units,
+            ..Model::default()
+        }
+        .rust()
+    };
+    assert_eq!(rust("THEOREM stored == FALSE THEOREM N == FALSE"), rust(""));
+}
+
+#[test]
+fn a_library_does_not_get_the_theorem_of_its_importer() {
+    let model = Model {
+        base: "THEOREM Ok == TRUE (* --mpcal Base { archetype B() { b: await Ok; } } *)",
+        items: "import B from Base;",
+        units: "THEOREM Ok == FALSE",
+        ..Model::default()
+    };
+    let compilation = model.compile();
+    assert!(compilation.rust().is_none());
+    assert_eq!(codes(&compilation), ["unknown-name"]);
 }

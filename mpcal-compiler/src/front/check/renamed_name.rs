@@ -68,9 +68,7 @@ pub(crate) fn warn_renamed_in_model(
     }
 
     for (id, entity) in (0..).map(OperatorId).zip(&program.entities) {
-        let is_definition =
-            entity.syntax.is_some() && !program.statement_names.contains(&entity.span);
-        if entity.module == root && is_definition {
+        if entity.module == root && entity.syntax.is_some() && !program.is_statement(id) {
             formulas.push(use_of(id, entity.span));
         }
     }

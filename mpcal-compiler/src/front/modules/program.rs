@@ -448,6 +448,11 @@ impl<'a> Program<'a> {
         self.entity(id).source
     }
 
+    /// Returns `true` if `id` is the name of an assumption or theorem under the lenient rules.
+    pub(crate) fn is_statement(&self, id: EntityId) -> bool {
+        self.statement_names.contains(&self.original(id).span)
+    }
+
     /// Returns the instantiated module if `id` is the name of an instance.
     pub(crate) fn instantiated(&self, id: EntityId) -> Option<ModuleId> {
         let EntityKind::Instance(instance) = self.original(id).kind else {

@@ -49,6 +49,9 @@ impl ModelBuilder<'_, '_> {
             EntityKind::Variable => self.module_variable(found.name, span),
             EntityKind::Free if call.arguments.is_empty() => self.name(found.name, span),
             EntityKind::Free => self.unknown_operator(found.name, found.span),
+            EntityKind::Defined(_) if self.is_hidden_statement(entity, span) => {
+                self.name(found.name, span)
+            }
             EntityKind::Defined(_) => {
                 let id = self.use_definition(self.module, named, (call.context, entity), span);
                 self.call_definition(id, entity, call, span)

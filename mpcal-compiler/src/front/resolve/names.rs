@@ -222,10 +222,21 @@ impl<'a> ModelBuilder<'a, '_> {
         self.context != ROOT
     }
 
-    /// Returns the meaning of `name` in the current module, unless it is a standard operator.
+    /// Returns the meaning of `name` in the current module, unless it is a standard operator or a named statement.
     pub(super) fn find(&self, name: &str) -> Option<EntityId> {
-        let entity = self.program().lookup(self.module, name)?;
-        (!self.program().is_native(entity)).then_some(entity)
+        let program = self.program();
+        let entity = program.lookup(self.module, name)?;
+        (!program.is_native(entity) && !program.is_statement(entity)).then_some(entity)
+    }
+
+    /// Returns `true` if `entity` is a named statement that cannot be used at `span`.
+    ///
+    /// An import copies no statements, so a name in a library's text would refer to a statement of the importer.
+    pub(super) fn is_hidden_statement(&self, entity: EntityId, span: Span) -> bool {
+        let has_use =
+            |header: &Span| std::ptr::eq(self.source.file(*header), self.source.file(span));
+        self.program().is_statement(entity)
+            && (self.in_optional_text || self.library_headers.iter().any(has_use))
     }
 
     /// Returns the text of `entity` if it is a definition.

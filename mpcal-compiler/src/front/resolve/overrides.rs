@@ -343,7 +343,7 @@ impl<'a> ModelBuilder<'a, '_> {
         let named = one.replacement.clone()?;
         let occurrence = self.locate(ROOT, named);
         let entity = self.program().entity(occurrence.1);
-        if !matches!(entity.kind, EntityKind::Defined(_)) {
+        if !matches!(entity.kind, EntityKind::Defined(_)) || self.program().is_statement(named) {
             return refuse("the replacement is not a definition");
         }
         if entity
@@ -353,8 +353,13 @@ impl<'a> ModelBuilder<'a, '_> {
             return refuse("the replacement is itself replaced");
         }
 
+        // Generated code ignores a replacement that has errors.
         let before = self.out.len();
+        let is_optional = self.in_optional_text || !self.overrides.is_checked;
+        let outer = std::mem::replace(&mut self.in_optional_text, is_optional);
         let new = self.use_definition(self.program().root, named, occurrence, one.entry.span);
+        self.in_optional_text = outer;
+
         if self.out.len() > before {
             return refuse("the replacement has errors");
         }
