@@ -145,7 +145,7 @@ const PATHS: [(&str, &str, &str); 25] = [
     (
         RECENT_JAR,
         "tla2tools.jar",
-        "download the newest from https://github.com/tlaplus/tlaplus/releases",
+        "build it from commit cc6b616cf of https://github.com/tlaplus/tlaplus",
     ),
 ];
 
