@@ -7,6 +7,7 @@
 //! not to compile them. Adding them to the generated code could change its inferred types, so the checked code would
 //! differ from the deployed code. Compiled predicates would also share any bugs of the generated code.
 
+mod assumptions;
 mod batches;
 mod checkpoint;
 mod diagnosis;

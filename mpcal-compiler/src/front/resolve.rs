@@ -20,7 +20,7 @@ mod stmt;
 mod unknown_property;
 mod usage;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics, count_of};
 use crate::base::operators;
@@ -74,6 +74,10 @@ struct ModelBuilder<'a, 'd> {
     constants: HashMap<EntityId, ConstantId>,
     /// The copy of each definition that has been used, by the context of the use and the entry that overrides it.
     operators: HashMap<(Occurrence, Option<EntryId>), OperatorId>,
+    /// The operators in the order in which their bodies were copied.
+    copy_log: Vec<OperatorId>,
+    /// The operators whose bodies may have errors that were discarded. The next use copies each again, to report those.
+    stale: HashSet<OperatorId>,
     /// The model's name for each local of the core terms that is in scope, innermost last.
     locals: Vec<(BoundId, BoundId)>,
     /// The span of the last name in the model's `EXTENDS`, after which a suggested fix can add a module.
@@ -106,9 +110,8 @@ struct ModelBuilder<'a, 'd> {
     in_definition: bool,
     /// `true` while resolving the initializer of a global variable.
     in_global_initial: bool,
-    /// `true` while resolving text that is left out if it has an unknown name. Released models compile without such text,
-    /// and would get other types and another hash with it, so the names of assumptions and theorems stay unknown there.
-    in_optional_text: bool,
+    /// The kind of the text that is being resolved, if it is optional.
+    optional_text: Option<OptionalText>,
     /// The name in the header of each module that was read for an import.
     library_headers: &'a [Span],
     /// Placeholder variables, by name, through which properties read `pc` and the other names that the TLA+ translation
@@ -129,6 +132,16 @@ struct SavedScope {
     scope: Vec<(Symbol, ScopeEntry)>,
     in_mapping: Option<MappingSide>,
     in_definition: bool,
+}
+
+/// Text that is left out if it has an unknown name. Released models compile without such text, and would get other
+/// types and another hash with it, so the names of assumptions and theorems stay unknown there.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum OptionalText {
+    /// An assumption of an extended module, or of a module that may have further names.
+    Assumption,
+    /// The right-hand side of an override, for generated code.
+    Replacement,
 }
 
 /// One of the two bodies of a mapping macro.
@@ -170,6 +183,8 @@ pub(crate) fn resolve(
         contexts: Contexts::new(),
         constants: HashMap::new(),
         operators: HashMap::new(),
+        copy_log: Vec::new(),
+        stale: HashSet::new(),
         locals: Vec::new(),
         has_processes: !block.processes.is_empty(),
         last_extended: model_module.extends.last().map(|name| name.span),
@@ -185,7 +200,7 @@ pub(crate) fn resolve(
         macros: Macros::default(),
         in_definition: false,
         in_global_initial: false,
-        in_optional_text: false,
+        optional_text: None,
         library_headers: &block.linkage.modules,
         observed: HashMap::new(),
         has_ended: None,
@@ -200,7 +215,6 @@ pub(crate) fn resolve(
     cx.block(block);
     cx.assumptions();
 
-    let before = cx.out.len();
     cx.replace_used();
     match properties {
         Some(properties) => {
@@ -208,9 +222,7 @@ pub(crate) fn resolve(
             cx.replace_used();
             cx.check_unused_overrides();
         }
-        // Only the model checker has to support the whole configuration, so errors in overrides are discarded here.
         None => {
-            cx.out.truncate(before);
             cx.overrides
                 .ignored
                 .drain(..)
@@ -272,12 +284,14 @@ impl<'a> ModelBuilder<'a, '_> {
         let extended = self.program().modules[root].extended.clone();
         for module in extended.into_iter().chain([root]) {
             self.module = module;
-            self.in_optional_text = module != root || self.tolerates_unknown_names();
+            let is_optional = module != root || self.tolerates_unknown_names();
+            self.optional_text = is_optional.then_some(OptionalText::Assumption);
             for assumption in self.program().modules[module]
                 .unresolved_assumptions
                 .clone()
             {
                 let before = self.out.len();
+                let copied = self.copy_log.len();
                 let mut e = self.expr(assumption);
                 let is_valid = self.out.len() == before;
 
@@ -285,16 +299,16 @@ impl<'a> ModelBuilder<'a, '_> {
                     self.model.assumes.push(e);
                 } else if is_valid {
                     self.model.extended_assumes.push(e);
-                } else if self.in_optional_text {
-                    // The block does not depend on this assumption, so its errors are discarded.
-                    self.out.truncate(before);
+                } else if is_optional {
+                    // The block does not depend on this assumption, and the checker evaluates it in the translation.
+                    self.discard_errors(before, copied);
                     let why = "it uses a name that cannot be resolved";
                     e.kind = ExprKind::Opaque("ASSUME".into(), why);
                     self.model.extended_assumes.push(e);
                 }
             }
         }
-        self.in_optional_text = false;
+        self.optional_text = None;
     }
 
     /// Returns `true` if `assumption` needs a [supplement](community::is_supplement) or an operator of the checker.

@@ -146,3 +146,100 @@ fn a_library_does_not_get_the_theorem_of_its_importer() {
     assert!(compilation.rust().is_none());
     assert_eq!(codes(&compilation), ["unknown-name"]);
 }
+
+#[test]
+fn a_node_checks_an_operator_that_an_extended_module_also_assumes() {
+    let model = Model {
+        extends: ", Base",
+        base: "CONSTANT K THEOREM IsLarge == K > 4711 Def == IsLarge",
+        units: "ASSUME Def",
+        ..Model::default()
+    };
+    let assumed = format!("{} ASSUME Def", model.base);
+    let rust = Model {
+        base: &assumed,
+        ..model
+    }
+    .rust();
+    assert!(
+        rust.contains("4711") && !rust.contains("DEFAULT_INIT"),
+        "{rust}"
+    );
+    assert_eq!(rust, model.rust());
+}
+
+#[test]
+fn an_unknown_name_is_reported_although_an_extended_module_assumes_it() {
+    let model = Model {
+        extends: ", Base",
+        base: "Def == Unknown ASSUME Def",
+        units: "ASSUME Def",
+        ..Model::default()
+    };
+    let compilation = model.compile();
+    assert!(compilation.rust().is_none());
+    assert_eq!(codes(&compilation), ["unknown-name"]);
+}
+
+#[test]
+fn a_valid_operator_of_an_assumption_that_was_left_out_is_generated_once() {
+    let model = Model {
+        extends: ", Base",
+        base: "Above(a) == \\A b \\in {1, 2} : a > b ASSUME Above(3)",
+        units: "ASSUME Above(N)",
+        ..Model::default()
+    };
+    let broken = format!("{} /\\ Unknown", model.base);
+    assert_eq!(
+        Model {
+            base: &broken,
+            ..model
+        }
+        .rust(),
+        model.rust()
+    );
+}
+
+#[test]
+fn a_replacement_with_errors_is_ignored_for_each_entry() {
+    let model = Model {
+        items: "archetype B() variables k = Bound; { b: skip; }",
+        extends: ", Base",
+        base: "Bound == 8",
+        units: "Other == Unknown + 4711",
+        configuration: "CONSTANT N = 4 Limit <- Other Bound <- Other",
+    };
+    let rust = model.rust();
+    assert!(!rust.contains("4711"), "{rust}");
+}
+
+#[test]
+fn an_override_can_use_an_operator_of_an_assumption_that_was_left_out() {
+    let model = Model {
+        extends: ", Base",
+        base: "THEOREM IsLarge == 4711 > 0 Def == IF IsLarge THEN 1 ELSE 2 ASSUME Def > 0",
+        configuration: "CONSTANT N = 4 Limit <- Def",
+        ..Model::default()
+    };
+    let rust = model.rust();
+    assert!(
+        rust.contains("4711") && !rust.contains("DEFAULT_INIT"),
+        "{rust}"
+    );
+}
+
+#[test]
+fn a_node_checks_the_operator_whose_override_is_ignored() {
+    let model = Model {
+        extends: ", Base",
+        base: "CONSTANT K THEOREM IsLarge == K > 4711 Def == IsLarge ASSUME Def",
+        units: "Other == Unknown ASSUME Def",
+        configuration: "CONSTANT N = 4 K = 5000 Def <- Other",
+        ..Model::default()
+    };
+    let rust = model.rust();
+    assert!(
+        rust.contains("4711") && !rust.contains("DEFAULT_INIT"),
+        "{rust}"
+    );
+}

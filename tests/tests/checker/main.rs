@@ -1,6 +1,7 @@
 //! Integration tests of the verification tools: the model checker, the simulator, refinement tests of resources and
 //! trace validation. Many of them use TLC as the oracle.
 
+mod assumptions;
 mod causality;
 mod checked;
 mod compiled;

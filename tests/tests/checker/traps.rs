@@ -160,26 +160,3 @@ fn input_that_tlc_reads_differently_is_rejected() {
         );
     }
 }
-
-#[test]
-fn an_assumption_that_is_not_evaluated_is_named() {
-    let directory = module("process (p = 1) { a: skip; }", "ASSUME ProcSet = {}", "");
-    let model = fs::read_to_string(directory.path().join("m.tla")).expect("the file was written");
-    fs::write(
-        directory.path().join("m.tla"),
-        model.replace("Sequences", "other"),
-    )
-    .expect("the file can be written");
-    let other = "---- MODULE other ----\nEXTENDS Sequences\nASSUME Head(<<>>) = 2\n====\n";
-    fs::write(directory.path().join("other.tla"), other).expect("the file can be written");
-    let (_, output) = mpcal(&directory, "verify");
-    assert!(
-        output.contains("not checked: the ASSUME at m.tla:6, the ASSUME at other.tla:3"),
-        "{output}"
-    );
-    let (_, output) = mpcal(&directory, "verify --message-format json");
-    assert!(
-        output.contains("\"not_checked\":[\"the ASSUME at m.tla:6\""),
-        "{output}"
-    );
-}

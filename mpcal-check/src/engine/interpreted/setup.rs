@@ -11,13 +11,11 @@ use mpcal_eval::Evaluator;
 use mpcal_values::{EvalError, Value};
 use parking_lot::Mutex;
 
-use super::Interpreted;
 use super::engine::Archetypes;
 use super::generated::{GeneratedCode, GeneratedStates};
+use super::{Interpreted, assumptions};
 use crate::engine::code::Code;
-use crate::engine::context::{
-    ModelContext, NamedPredicate, PredicateKind, describe_fault, file_and_line,
-};
+use crate::engine::context::{ModelContext, NamedPredicate, PredicateKind, describe_fault};
 use crate::engine::excerpt::span;
 use crate::engine::specification::Specification;
 use crate::search::liveness::Property;
@@ -38,8 +36,10 @@ impl Interpreted {
             program.with_environment(compilation)?
         };
         let suspects = (warns && code.is_some()).then(|| Suspects::of(&program, compilation));
+        let skipped = assumptions::check(&program, compilation)?;
         let (mut system, states) =
             Self::with_initial_states(program, compilation.sources().clone())?;
+        system.skipped = skipped;
         if code.is_some() {
             system.check_compilable()?;
         }
@@ -115,6 +115,7 @@ impl Interpreted {
     }
 
     fn build(program: Program, sources: Sources) -> Result<Self, String> {
+        assumptions::interpret(&program, &sources)?;
         Self::with_initial_states(program, sources).map(|(system, _)| system)
     }
 
@@ -124,11 +125,6 @@ impl Interpreted {
         sources: Sources,
     ) -> Result<(Self, Vec<State>), String> {
         let report = |fault: Fault| format!("error: {}", describe_fault(&sources, &fault));
-        let skipped = program.check_assumptions().map_err(report)?;
-        let skipped = skipped
-            .into_iter()
-            .map(|at| file_and_line(&sources, at))
-            .collect();
         let states = program.initial().map_err(report)?;
         let first = states
             .first()
@@ -154,7 +150,7 @@ impl Interpreted {
             translation: None,
             warns: false,
             property_names,
-            skipped,
+            skipped: Vec::new(),
             has_node_crashes: false,
             #[cfg(feature = "runtime")]
             simulated: std::sync::OnceLock::new(),

@@ -133,7 +133,10 @@ impl Program {
         Ok(skipped)
     }
 
-    fn false_assumption(&self, at: Span) -> Fault {
+    /// Returns the error for the false assumption at `at`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn false_assumption(&self, at: Span) -> Fault {
         let mut imports = self.imported_assumptions.iter();
         let context = imports
             .find(|(condition, _)| (condition.start..condition.end).contains(&at.start))

@@ -5,7 +5,7 @@
 use std::rc::Rc;
 
 use super::overrides::EntryId;
-use super::{ModelBuilder, SavedScope, ScopeEntry};
+use super::{ModelBuilder, OptionalText, SavedScope, ScopeEntry};
 use crate::base::operators::{Op, Operator, row_at};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
@@ -261,8 +261,11 @@ impl ModelBuilder<'_, '_> {
         occurrence: Occurrence,
         entry: Option<EntryId>,
     ) -> OperatorId {
-        if let Some(id) = self.operators.get(&(occurrence, entry)) {
-            return *id;
+        let existing = self.operators.get(&(occurrence, entry)).copied();
+        if let Some(id) = existing
+            && !self.stale.remove(&id)
+        {
+            return id;
         }
 
         let context = self.contexts.list[occurrence.0].clone();
@@ -277,8 +280,10 @@ impl ModelBuilder<'_, '_> {
             .recursive
             .contains(&entity.name);
 
-        // The id is registered before the body is copied, because the body may use it.
-        let id = OperatorId(self.model.operators.len() as u32);
+        // The id is registered before the body is copied, because the body may use it. A stale operator keeps its id,
+        // on which its name in generated code depends.
+        let id = existing.unwrap_or(OperatorId(self.model.operators.len() as u32));
+        self.copy_log.push(id);
         let name = match syntax {
             Some(text) => {
                 self.operators.insert((occurrence, entry), id);
@@ -287,6 +292,11 @@ impl ModelBuilder<'_, '_> {
             None => format!("{}_configured", entity.name),
         };
         let home = entry.and_then(|entry| self.record_copy(entry, occurrence, id));
+
+        // Released models apply an override that uses a stale operator, so its named statements must be visible.
+        let outer_text = self.optional_text;
+        self.optional_text
+            .take_if(|text| existing.is_some() && *text == OptionalText::Replacement);
 
         let saved = self.enter_definition(occurrence);
         let outer_locals = std::mem::take(&mut self.locals);
@@ -299,14 +309,18 @@ impl ModelBuilder<'_, '_> {
         self.adopt_locals(&mut declared);
 
         let placeholder = self.node(ExprKind::DefaultInit, span);
-        self.model.operators.push(Definition {
+        let header = Definition {
             name: Symbol::from(name),
             parts: [context.parts, vec![declared.len()]].concat(),
             parameters: [&self.instance_parameters[..], &declared].concat(),
             body: placeholder,
             recursive,
             span,
-        });
+        };
+        match existing {
+            Some(_) => self.model.operators[id.index()] = header,
+            None => self.model.operators.push(header),
+        }
 
         let body = match syntax {
             // An override reaches the instances of a module through the model's own copy of the definition.
@@ -334,8 +348,17 @@ impl ModelBuilder<'_, '_> {
 
         self.locals = outer_locals;
         self.instance_parameters = outer_parameters;
+        self.optional_text = outer_text;
         self.leave_module(saved);
         id
+    }
+
+    /// Discards the diagnostics after the first `reported`, and marks the copies after the first `copied` as stale.
+    ///
+    /// An unknown name becomes `defaultInitValue`, which a later use of the operator would otherwise take for its value.
+    pub(super) fn discard_errors(&mut self, reported: usize, copied: usize) {
+        self.out.truncate(reported);
+        self.stale.extend(self.copy_log.drain(copied..));
     }
 }
 

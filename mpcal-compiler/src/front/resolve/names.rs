@@ -236,7 +236,7 @@ impl<'a> ModelBuilder<'a, '_> {
         let has_use =
             |header: &Span| std::ptr::eq(self.source.file(*header), self.source.file(span));
         self.program().is_statement(entity)
-            && (self.in_optional_text || self.library_headers.iter().any(has_use))
+            && (self.optional_text.is_some() || self.library_headers.iter().any(has_use))
     }
 
     /// Returns the text of `entity` if it is a definition.

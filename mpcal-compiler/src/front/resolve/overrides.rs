@@ -8,8 +8,8 @@ mod compat;
 use std::collections::HashMap;
 
 pub(crate) use self::compat::warn_specialized_values;
-use super::ModelBuilder;
 use super::definitions::Occurrence;
+use super::{ModelBuilder, OptionalText};
 use crate::base::diagnostic::{Diagnostic, Severity};
 use crate::base::operators::{Fixity, Operator, row_at};
 use crate::base::source::Span;
@@ -254,8 +254,17 @@ impl<'a> ModelBuilder<'a, '_> {
             };
 
             let one = self.overrides.matches[entry].clone();
+            let (reported, copied) = (self.out.len(), self.copy_log.len());
             if let Err(problem) = self.replace(&one, operator) {
                 self.refuse_override(&one, *problem);
+
+                // Only the model checker has to support the whole configuration.
+                if !self.overrides.is_checked {
+                    self.discard_errors(reported, copied);
+                }
+            } else if let Some(id) = operator {
+                // Copying the body again would undo the override.
+                self.stale.remove(&id);
             }
         }
     }
@@ -355,10 +364,12 @@ impl<'a> ModelBuilder<'a, '_> {
 
         // Generated code ignores a replacement that has errors.
         let before = self.out.len();
-        let is_optional = self.in_optional_text || !self.overrides.is_checked;
-        let outer = std::mem::replace(&mut self.in_optional_text, is_optional);
+        let outer = self.optional_text;
+        if !self.overrides.is_checked {
+            self.optional_text.get_or_insert(OptionalText::Replacement);
+        }
         let new = self.use_definition(self.program().root, named, occurrence, one.entry.span);
-        self.in_optional_text = outer;
+        self.optional_text = outer;
 
         if self.out.len() > before {
             return refuse("the replacement has errors");
