@@ -59,7 +59,7 @@ const PATHS: [(&str, &str, &str); 25] = [
     (
         KAFKA_SPECS,
         "kafka-tlaplus",
-        "clone https://github.com/Vanlightly/kafka-tlaplus",
+        "clone https://github.com/Vanlightly/kafka-tlaplus, and check out 823615e",
     ),
     (
         PINGCAP_SPECS,
