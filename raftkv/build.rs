@@ -10,12 +10,6 @@ const PROTOS: [&str; 4] = ["etcd.proto", "lock.proto", "election.proto", "health
 
 fn main() -> Result<(), Box<dyn Error>> {
     mpcal_build::build("raftkv.tla");
-    // The released model defines the types of the client protocol and of old data directories.
-    let released = PathBuf::from(env::var("OUT_DIR")?).join("released");
-    fs::create_dir_all(&released)?;
-    mpcal_build::Config::new()
-        .out_dir(released)
-        .build("released/raftkv.tla");
     compile_protos()
 }
 

@@ -33,15 +33,10 @@ const SESSIONS: i64 = 10_000;
 
 /// Returns the model's constants for a cluster of `servers` servers, each of which retains at least `keep` applied log
 /// entries.
-///
-/// Some of the constants exist only to limit the state space during model checking. Their values do not affect a
-/// running server.
 #[must_use]
 pub fn constants(servers: usize, keep: i64) -> model::Constants {
     model::Constants {
         num_servers: i64::try_from(servers).unwrap_or(i64::MAX),
-        // Clients connect dynamically, so the servers have no fixed set of them.
-        num_clients: 0,
         pre_vote: true,
         lease_reads: false,
         window: WINDOW,
@@ -49,7 +44,6 @@ pub fn constants(servers: usize, keep: i64) -> model::Constants {
         keep,
         history: HISTORY,
         sessions: SESSIONS,
-        ..model::Constants::checked(|keys, from, to| Ok(keys.between(from, to)))
     }
 }
 

@@ -1,5 +1,8 @@
-//! Differential tests of the current state machine against the released one.
+//! The comparison of the current state machine with the recorded behaviour of the released one.
 
+use std::hash::Hasher;
+
+use fnv::FnvHasher;
 use mpcal_runtime::value::{Seq, Str};
 
 use super::{model, to_current, to_released};
@@ -7,6 +10,9 @@ use crate::raft::Constants;
 use crate::{defaults, text};
 
 const HISTORY: i64 = 20;
+
+/// The digest of the states through which the model of release 0.1.1 passes for the test's commands.
+const RELEASED_STATES: u64 = 0xb994_d6e1_f51c_cf60;
 
 fn key(random: &mut fastrand::Rng) -> Str {
     ["", "a", "a\u{ff}", "b", "\u{ff}"][random.usize(..5)].into()
@@ -76,22 +82,16 @@ fn command(random: &mut fastrand::Rng, revision: i64) -> model::Command {
 /// that a released client sends today must have the same effect, as far as that client can tell.
 #[test]
 fn released_commands_have_the_effect_that_they_had() {
-    let between =
-        |keys: &mpcal_runtime::value::Function<_, _>, from: &_, to: &_| Ok(keys.between(from, to));
-    let released = model::Constants {
-        history: HISTORY,
-        sessions: 3,
-        ..model::Constants::checked(between)
-    };
     let current = Constants {
         history: HISTORY,
         sessions: 3,
         ..defaults::client_constants(1)
     };
     let mut random = fastrand::Rng::with_seed(1);
-    let mut old = released.new_machine().expect("the expression is constant");
     let mut replayed = current.new_machine().expect("the expression is constant");
     let mut live = replayed.clone();
+    let mut old = to_released::machine(&live);
+    let mut digest = FnvHasher::default();
     for index in 1..1500 {
         let command = command(
             &mut random,
@@ -103,17 +103,17 @@ fn released_commands_have_the_effect_that_they_had() {
             seen: index - 1,
             command,
         };
-        old = released
-            .carry_out(old, index, &request)
-            .expect("the entry applies");
         replayed = current
             .carry_out(replayed, index, &to_current::logged_request(&request))
             .expect("the entry applies");
-        assert_eq!(replayed, to_current::machine(&old, HISTORY), "{request:?}");
         live = current
             .carry_out(live, index, &to_current::request(&request))
             .expect("the entry applies");
-        assert_eq!(to_released::machine(&live), old, "{request:?}");
+
+        old = to_released::machine(&live);
+        assert_eq!(replayed, to_current::machine(&old, HISTORY), "{request:?}");
+        digest.write(old.to_string().as_bytes());
     }
+    assert_eq!(digest.finish(), RELEASED_STATES);
     assert!(old.store.compacted > 300, "{}", old.store.compacted);
 }

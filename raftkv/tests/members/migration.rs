@@ -7,16 +7,52 @@ use mpcal_runtime::MappingMacro;
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::host;
 use mpcal_runtime::resource::{Durable, DurableLog};
-use mpcal_runtime::value::Seq;
+use mpcal_runtime::value::{Function, Seq};
 use mpcal_runtime::wal::{Wal, WalConfig};
-use raftkv::config;
-use raftkv::model::{Action, Command, Entry, Request, Snapshot};
+use raftkv::model::{
+    Action, Change, Command, Content, Entry, Machine, Outcome, Request, Session, Snapshot,
+};
 
 use super::operator::{file_settings, has, put, scenario, until};
 
+/// Returns the state after client 9 has written each of `keys` in its own request.
+fn machine_with(keys: &[&str]) -> Machine {
+    let mut machine = Machine::default();
+    machine.store.compacted = 1;
+    for (number, &key) in (1..).zip(keys) {
+        let revision = number + 1;
+        let after = Content {
+            created: revision,
+            lease: 0,
+            modified: revision,
+            value: "value".into(),
+            version: 1,
+        };
+        machine.store.keys.insert(key.into(), after.clone());
+
+        let before = Content {
+            created: 0,
+            lease: 0,
+            modified: 0,
+            value: "".into(),
+            version: 0,
+        };
+        let changes = Function::from_iter([(key.into(), Change { after, before })]);
+        machine.store.history.push(changes);
+
+        let outcome = Outcome {
+            met: true,
+            possible: true,
+            results: Seq::from([Function::new()]),
+            revision,
+        };
+        machine.younger.insert(9, Session { number, outcome });
+    }
+    machine
+}
+
 /// Writes the first `length` of three entries, with a snapshot after `compacted` of them. The last removes server 3.
 async fn write_released(length: usize, compacted: usize) -> Result<()> {
-    let constants = config::constants(3, 0);
     let entry = |(number, key, members): (i64, &str, &[i64])| {
         let then = Seq::from([Action::Put {
             key: key.into(),
@@ -46,18 +82,14 @@ async fn write_released(length: usize, compacted: usize) -> Result<()> {
         (3, "c", &[1, 2]),
     ]
     .map(entry);
-    let (applied, log): (Seq<_>, Seq<_>) = (
-        entries[..compacted].iter().cloned().collect(),
-        entries[compacted..length].iter().cloned().collect(),
-    );
-    let machine = constants.carry_out_all(constants.new_machine()?, 1, &applied)?;
+    let log: Seq<_> = entries[compacted..length].iter().cloned().collect();
     let index = compacted as i64;
     let taken = Snapshot {
         index,
         from: index,
         term: 1,
-        machine,
-        ..constants.no_snapshot()?
+        machine: machine_with(&["a", "b"][..compacted]),
+        members: [1, 2, 3].into(),
     };
 
     host::disk().create_directory(Path::new("data"))?;
@@ -70,7 +102,7 @@ async fn write_released(length: usize, compacted: usize) -> Result<()> {
     )?;
     let mut term = Durable::new(&wal, "term", 0_i64)?;
     let mut stored = DurableLog::new(&wal, "log")?;
-    let mut snapshot = Durable::new(&wal, "snapshot", constants.no_snapshot()?)?;
+    let mut snapshot = Durable::new(&wal, "snapshot", Snapshot::default())?;
     let written = commit(|section| {
         if compacted > 0 {
             snapshot.write(section, &(), taken.clone())?;
