@@ -71,15 +71,15 @@ pub struct Settings {
     /// The time that a stopping node waits for its peers to take the messages that it has sent. Default: 5 s.
     pub drain: Duration,
     /// The time that a node whose processes have terminated waits for receivers that it has never reached, before it
-    /// starts to drain. It fails if it holds durable messages and delivers none of them for this long. From edition 2
-    /// on, it also fails for reliable messages and for the work of library resources. Default: 60 s.
+    /// starts to drain. It fails if its durable messages, its reliable messages or the work of its library resources
+    /// make no progress for this long. Default: 60 s.
     pub peer_wait: Duration,
     /// The ids of durable messages that no process is to receive. The error of a failed step gives these ids.
     ///
     /// A node moves each such message to the directory `NAME.set-aside` beside its log.
     pub set_aside: Vec<String>,
     /// The names of stored values that a starting node deletes if it does not use them. A name covers its parts in all
-    /// shards: `sold` covers `sold[1]`. From edition 2 on, any other unused value keeps the node from starting.
+    /// shards: `sold` covers `sold[1]`. Any other unused value keeps the node from starting.
     pub discard: Vec<String>,
     /// The reaction of a node that returns without its log. With `None`, the default, the node continues, but it and its
     /// peers warn at every start until the operator [accepts the loss](Self::accept_loss).

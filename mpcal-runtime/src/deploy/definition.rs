@@ -100,10 +100,7 @@ impl Definition {
     ) -> Result<(Plan, Identity), Fault> {
         let identity = (self.model.identify)(constants)
             .map_err(|error| Error::from(error).about("invalid constants"))?;
-        let mut plan = Plan {
-            is_strict: self.model.edition >= 2,
-            ..Plan::default()
-        };
+        let mut plan = Plan::default();
         plan.choices.given = initial.clone();
 
         let wired = (self.model.wire)(

@@ -26,12 +26,12 @@ use futures_util::future::{join, join_all};
 use tracing::Instrument;
 
 pub(super) use self::gatekeeper::Gatekeeper;
-pub(super) use self::late_log::{has_late_log, late_log_failure, open_log, settle_late_log};
+pub(super) use self::late_log::{has_late_log, late_log_failure, open_log};
 use self::lineage::{Lineage, Sighting};
 use self::protocol::{CHANNEL, Refusal};
 use self::table::{Records, Table};
 use self::verdict::{Verdict, describe_loss};
-pub(super) use self::volumes::{check_owner, mark_identity};
+pub(super) use self::volumes::check_owner;
 use super::cluster::{LostData, NodeSpec};
 use super::error::{Error, Result};
 use super::membership::Disks;
@@ -91,7 +91,6 @@ pub(super) async fn establish(core: &NodeCore) -> Result<()> {
         return Ok(());
     };
 
-    late_log::reopen(core, &gatekeeper).await?;
     let wal = core.opened_wal();
     let table = core.shared("the identities of nodes", || {
         Result::<_>::Ok(Table::open(wal.as_ref())?)

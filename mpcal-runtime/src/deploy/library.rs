@@ -154,8 +154,7 @@ impl<'n> ResourceContext<'n> {
     /// Keeps a node whose processes have terminated running while `unfinished` describes work, such as "2 uncommitted
     /// appends to `log`". The node polls that function.
     ///
-    /// If the description stays the same for [`peer_wait`](super::Settings::peer_wait), the node fails with it. In
-    /// edition 1, it warns and exits normally.
+    /// If the description stays the same for [`peer_wait`](super::Settings::peer_wait), the node fails with it.
     pub fn delay_exit(&self, unfinished: impl Fn() -> Option<String> + Send + Sync + 'static) {
         let mut resources = self.core.root().resources.lock();
         resources.unfinished.push(Arc::new(unfinished));

@@ -186,11 +186,9 @@ impl NodeCore {
             .count();
         raise_default_limits(&mut config, link, member_count.saturating_mul(inbox_count));
 
-        // A quarter of the limit is for senders. A released program may lack the file descriptors for more of them.
+        // A quarter of the limit is for senders.
         let senders = self.local_members(variable);
-        if self.plan.is_strict {
-            config.max_connections = config.max_connections.max(senders.len().saturating_mul(4));
-        }
+        config.max_connections = config.max_connections.max(senders.len().saturating_mul(4));
 
         let absent = receivers
             .iter()
@@ -247,13 +245,13 @@ impl NodeCore {
         drop(resources);
 
         if !inboxes.is_empty() {
-            self.plan.refuse_or_warn(format!(
+            return Err(Error::new(format!(
                 "the node `{}` has finished, and its reliable messages to {} may be lost: start their receivers within \
                  `peer_wait` ({:?}), raise that limit, correct any failed handshake in the log, or use `DurableLink`",
                 self.spec().name,
                 list(inboxes),
                 self.cluster.settings.peer_wait
-            ))?;
+            )));
         }
         Ok(())
     }

@@ -18,7 +18,6 @@ pub(super) type AnyConstants = Arc<dyn Any + Send + Sync>;
 #[derive(Clone, Copy)]
 pub(super) struct AnyModel {
     pub(super) name: &'static str,
-    pub(super) edition: u32,
     pub(super) opaque_sets: &'static [SetDescription],
     pub(super) checked: fn() -> Option<AnyConstants>,
     pub(super) constants: fn(Source<'_, '_>, Option<&AnyConstants>) -> Result<AnyConstants>,
@@ -31,7 +30,6 @@ impl AnyModel {
     pub(super) fn of<M: Wiring>() -> Self {
         Self {
             name: M::NAME,
-            edition: M::EDITION,
             opaque_sets: M::OPAQUE_SETS,
             checked: || Some(Arc::new(M::checked()?)),
             constants: |mut source, base| {

@@ -184,13 +184,10 @@ impl NodeCore {
         self.root().resources.lock().wal.clone()
     }
 
-    /// Opens the log if it exists, even if no resource will. In edition 1, a binding may open that file by itself.
-    pub(super) fn open_existing_log(self: &Arc<Self>) -> Result<()> {
-        let has_stored_sets = |core: &Arc<Self>| !core.plan.replicable.is_empty();
-        let owns_log = self.plan.is_strict || self.with_descendants().iter().any(has_stored_sets);
-
+    /// Opens the log if it exists, even if no resource will.
+    pub(super) fn open_existing_log(&self) -> Result<()> {
         // A node without durable state may have no access to the data directory.
-        if owns_log && host::disk().exists(&self.log_path()).unwrap_or(false) {
+        if host::disk().exists(&self.log_path()).unwrap_or(false) {
             self.wal()?;
         }
         Ok(())
@@ -359,10 +356,8 @@ impl NodeCore {
     fn heartbeat_authentication(&self) -> Option<HeartbeatAuthentication> {
         let settings = &self.cluster.settings;
 
-        // Release 0.1.3 has no edition 2, so it would run another version of such a model.
-        let may_have_old_peers = !self.root().plan.is_strict
-            || settings.accept_other_versions
-            || !settings.mailboxes.compatible.is_empty();
+        let may_have_old_peers =
+            settings.accept_other_versions || !settings.mailboxes.compatible.is_empty();
         settings
             .mailboxes
             .has_credentials()

@@ -6,7 +6,6 @@
 use super::cluster::Settings;
 use super::error::{Error, Result, list};
 use super::node::NodeCore;
-use super::replication::SET_PREFIX;
 use crate::base::shard_name;
 use crate::host::{self, log_warning};
 use crate::wal::Wal;
@@ -33,7 +32,7 @@ fn is_waiting_outbox(name: &str, wal: &Wal) -> bool {
 }
 
 impl NodeCore {
-    /// Reports the orphans in the node's log, except those that are to be discarded, which it returns.
+    /// Fails if the node's log has orphans, except those that are to be discarded, which it returns.
     pub(super) fn check_orphans(&self) -> Result<Vec<String>> {
         let Some(wal) = self.opened_wal() else {
             return Ok(Vec::new());
@@ -59,20 +58,13 @@ impl NodeCore {
             return Ok(obsolete);
         }
 
-        let problem = format!(
+        Err(Error::new(format!(
             "the log of `{}` holds values that none of its processes uses: {}; renamed or moved state starts from its \
              initial value, so call `.stored_as(NEW, OLD)` on the deployment or undo the change; to delete obsolete \
              values, list them in `discard` in the cluster file",
             self.spec().name,
             list(&orphans)
-        );
-
-        // No released program has a stored set. One that stayed behind would later return with outdated values.
-        if orphans.iter().any(|name| name.contains(SET_PREFIX)) {
-            return Err(Error::new(problem));
-        }
-        self.plan.refuse_or_warn(problem)?;
-        Ok(obsolete)
+        )))
     }
 
     /// Reports each log in the data directory whose node the cluster does not have.
@@ -107,7 +99,7 @@ impl NodeCore {
             if is_member_node || disk.exists(&self.log_path())? {
                 log_warning(&problem);
             } else {
-                self.plan.refuse_or_warn(problem)?;
+                return Err(Error::new(problem));
             }
         }
         Ok(())

@@ -15,15 +15,12 @@ use super::error::{Error, Result, list};
 use super::links::LinkPlan;
 use super::node::Target;
 use super::selection::Selection;
-use crate::host::log_warning;
 use crate::value::Value;
 use crate::value::opaque::renaming::SetDescription;
 
 /// The result of a survey. A process is identified by its position in `processes`.
 #[derive(Default)]
 pub(super) struct Plan {
-    /// `true` from edition 2 on, whose nodes need not behave like those of release 0.1.3.
-    pub(super) is_strict: bool,
     pub(super) processes: Vec<PlannedProcess>,
     /// The uses of each plain or in-memory variable, and the reads of each link.
     pub(super) claims: BTreeMap<&'static str, Vec<Claim>>,
@@ -49,7 +46,6 @@ pub(super) struct Plan {
     /// The plain variables that are durable.
     pub(super) durable_variables: BTreeSet<&'static str>,
     /// The durable parameters without an index that the program binds. Only running a binding shows if it replicates.
-    /// Edition 1 has none, because it stores no replicated variable.
     pub(super) replicable: Vec<Target>,
     /// The [patterns](super::stored) of all other durable state.
     pub(super) durable: BTreeSet<String>,
@@ -172,15 +168,6 @@ impl ResourceSettings {
 }
 
 impl Plan {
-    /// Reports that a node would depart from the checked model. Fails from edition 2 on, and otherwise warns.
-    pub(super) fn refuse_or_warn(&self, problem: String) -> Result<()> {
-        if self.is_strict {
-            return Err(Error::new(problem));
-        }
-        log_warning(&problem);
-        Ok(())
-    }
-
     /// Adds an embedded model, whose settings and missing bindings become those of this one.
     pub(super) fn embed(&mut self, model: EmbeddedModel) -> Result<()> {
         // The name of a model tells its channels from those of the others.

@@ -23,7 +23,7 @@ pub use self::handles::{RunningCluster, RunningNode};
 use self::signal::Relay;
 use super::cluster::{NodeSpec, Settings, position};
 use super::error::{Error, Result};
-use super::identity::{has_late_log, late_log_failure, settle_late_log};
+use super::identity::late_log_failure;
 use super::node::{NodeCore, addresses};
 use crate::exec::driver::Counters;
 use crate::exec::node::{Node, process};
@@ -252,11 +252,11 @@ impl Tasks {
         let Some(work) = unfinished_work(&self.core) else {
             return Ok(());
         };
-        self.core.plan.refuse_or_warn(format!(
+        Err(Error::new(format!(
             "the node `{}` exits with {work}: start it again while its peers run, or raise `peer_wait` ({:?})",
             self.core.spec().name,
             self.core.cluster.settings.peer_wait
-        ))
+        )))
     }
 
     /// Fails if the node holds durable messages although its processes have terminated, because a supervisor would not
@@ -306,11 +306,10 @@ impl Tasks {
             let served = host::timeout(SERVICE_GRACE, join_services(&mut self.services)).await;
             self.services.shutdown().await;
 
-            // A log that was opened after the start is still locked, and in edition 2 the next start opens it at once.
+            // A log that was opened after the start is still locked, and the next start opens it at once.
             let released = match self.core.opened_wal() {
-                Some(wal) if self.core.plan.is_strict => wal.close().await,
-                Some(wal) if has_late_log(&self.core) => settle_late_log(&wal).await,
-                _ => Ok(()),
+                Some(wal) => wal.close().await,
+                None => Ok(()),
             };
 
             let mut counters = outcome?;

@@ -67,7 +67,7 @@ impl<K: fmt::Debug> fmt::Debug for Keyring<K> {
 }
 
 impl NodeCore {
-    /// Records that `variable` has certificates. Reports it if it and an earlier one look like the halves of one pair.
+    /// Records that `variable` has certificates. Fails if it and an earlier one look like the halves of one pair.
     fn check_certified(&self, variable: &'static str) -> Result<()> {
         let first = self.shared("the first certified variable", || Ok::<_, Error>(variable))?;
 
@@ -78,11 +78,11 @@ impl NodeCore {
         };
         let unwritten = [variable, first].into_iter().find(is_unwritten);
         if let Some(unwritten) = unwritten.filter(|_| first != variable && self.shard == 0) {
-            self.plan.refuse_or_warn(format!(
+            return Err(Error::new(format!(
                 "`certified` gives `{first}` and `{variable}` separate resources, and no process signs on \
                  `{unwritten}`: pass one variable for both parameters, or call `certified` once and pass the \
                  certificates on with `node().shared`"
-            ))?;
+            )));
         }
         Ok(())
     }

@@ -45,7 +45,7 @@ pub enum RequestError {
     #[error(transparent)]
     Unanswered(#[from] AnswerError),
     /// The call timed out after the node had dropped a reply that it could not pair with a call. The request may have been
-    /// executed. In edition 1, the node only logs this, and returns [`Unanswered`](Self::Unanswered).
+    /// executed.
     #[error(
         "a call timed out after the node dropped a reply that it could not pair, so other callers may have got the \
          wrong reply: if requests overlap, copy the field `requestId` from each request to its reply"

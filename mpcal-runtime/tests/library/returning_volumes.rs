@@ -51,7 +51,6 @@ impl Model for Pair {
 
 impl Wiring for Pair {
     const NAME: &'static str = "pair";
-    const EDITION: u32 = 2;
 
     fn checked() -> Option<[Port; 2]> {
         None

@@ -107,7 +107,6 @@ impl Model for Queues {
 
 impl Wiring for Queues {
     const NAME: &'static str = "queues";
-    const EDITION: u32 = 2;
 
     fn checked() -> Option<Scenario> {
         None

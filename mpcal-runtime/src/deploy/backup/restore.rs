@@ -240,9 +240,7 @@ impl Target<'_> {
                 let names = Vec::from_iter(with_logs.map(|node| node.name.clone()));
                 let members = manifest.nodes.iter().flat_map(|node| &node.member_ids);
 
-                // The mark makes the node open even a late log before it answers a node of the original cluster.
                 identity::restore(&wal, manifest.id, &self.node.name, &names)
-                    .and_then(|()| identity::mark_identity(&self.data, &self.node.name))
                     .and_then(|()| membership::renew_disks(&wal, members.flatten(), manifest.id))
             }
         };

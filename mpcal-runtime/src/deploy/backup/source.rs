@@ -282,10 +282,6 @@ impl Source {
             return Ok(None);
         }
 
-        // In edition 1, a node that stores only the identities of members opens its log on demand.
-        if !core.plan.open_sets.is_empty() {
-            return Ok(Some(core.wal()?.downgrade()));
-        }
         Err(Failure::permanent(format!(
             "it has not opened {}: take the log from `NodeHandle::wal`, or move it away if it is obsolete",
             core.log_path().display()

@@ -2,14 +2,12 @@
 //!
 //! The node starts without a log, and cannot know whether its program will open one. The log gets its identity when it is
 //! opened, and the node then calls its peers again. A later start opens the log before the first step, either because it
-//! [has an identity](volumes::has_identity), or because a peer remembers it.
+//! exists, or because a peer remembers it.
 
 use std::future::pending;
 use std::io;
 use std::sync::Arc;
-use std::time::Duration;
 
-use futures_util::FutureExt;
 use futures_util::future::{join, join_all};
 
 use super::gatekeeper::Gatekeeper;
@@ -21,10 +19,6 @@ use crate::deploy::node::NodeCore;
 use crate::host;
 use crate::txn::cell::SectionScope;
 use crate::wal::Wal;
-
-/// The time for which a start waits until an earlier run in this process has released a late log.
-const RELEASE_TIME: Duration = Duration::from_secs(1);
-const RELEASE_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Opens the node's log for the program. Fails if the log is late, and has evidence of a loss that stops the node.
 pub(in crate::deploy) fn open_log(core: &NodeCore) -> Result<Wal> {
@@ -68,32 +62,6 @@ pub(in crate::deploy) async fn late_log_failure(core: &NodeCore) -> Error {
     }
 }
 
-/// Opens the log if an earlier run has given it an identity, so that its evidence of a loss precedes the first step.
-pub(super) async fn reopen(core: &NodeCore, gatekeeper: &Gatekeeper) -> Result<()> {
-    if core.opened_wal().is_some() || !volumes::has_identity(core.data(), &core.spec().name) {
-        return Ok(());
-    }
-
-    // In edition 1, a node leaves a late log open, and its writer thread ends only after the last handle is dropped.
-    let deadline = host::now() + RELEASE_TIME;
-    while let Err(error) = core.wal() {
-        if host::now() >= deadline {
-            return Err(error);
-        }
-        host::sleep(RELEASE_POLL_INTERVAL).await;
-    }
-
-    gatekeeper.change_state(|state| state.is_log_late = true);
-    Ok(())
-}
-
-/// Waits until a late log that stays open is on disk. Fails if the log has failed or was halted.
-pub(in crate::deploy) async fn settle_late_log(wal: &Wal) -> io::Result<()> {
-    wal.sync().await?;
-    let failure = wal.failure().now_or_never();
-    failure.map_or(Ok(()), |error| Err(io::Error::other(error.to_string())))
-}
-
 /// Waits until the log of a node that has started without one is opened, and then shows it to the peers.
 pub(super) async fn announce(gatekeeper: Arc<Gatekeeper>) {
     gatekeeper.wait_until(|state| state.is_log_late).await;
@@ -130,7 +98,6 @@ impl Gatekeeper {
         };
 
         let attach = || {
-            volumes::mark_identity(core.data(), &self.own.name)?;
             table.attach(wal)?;
             start_run(core, self, &table, wal)
         };

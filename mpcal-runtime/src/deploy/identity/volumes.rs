@@ -55,30 +55,6 @@ pub(super) fn record_peer(directory: &Path, node: &str, peer: &str) -> io::Resul
     disk.rename(&temporary, &path)
 }
 
-/// Returns `true` if `node` has a log in `directory`, and a list, which shows that the log has an identity.
-///
-/// The log alone does not show that, because a program of edition 1 may open that file by itself.
-pub(super) fn has_identity(directory: &Path, node: &str) -> bool {
-    let has_list = host::disk().exists(&list_path(directory, node));
-    has_list.unwrap_or(false) && has_log(directory, node)
-}
-
-/// Creates an empty list for `node` unless it has one, and makes its name durable.
-pub(in crate::deploy) fn mark_identity(directory: &Path, node: &str) -> io::Result<()> {
-    let disk = host::disk();
-    let path = list_path(directory, node);
-    if !disk.exists(&path)? {
-        disk.open(&path, Access::Create)?;
-    }
-
-    let is_working_directory = directory.as_os_str().is_empty();
-    disk.sync_directory(if is_working_directory {
-        Path::new(".")
-    } else {
-        directory
-    })
-}
-
 fn list_path(directory: &Path, node: &str) -> PathBuf {
     directory.join(format!("{node}{SUFFIX}"))
 }

@@ -1,7 +1,7 @@
 //! The variables of a generated node that are replicated with Paxos, and their recovery.
 //!
-//! A step can write to only one [`ReplicatedSet`], so variables with the same members share theirs. From edition 2 on,
-//! the node's log stores a set whose variables are `@durable`. Storing changes neither its channel nor its messages.
+//! A step can write to only one [`ReplicatedSet`], so variables with the same members share theirs. The
+//! node's log stores a set whose variables are `@durable`. Storing changes neither its channel nor its messages.
 //!
 //! A crash can leave a step in doubt, and the durable resources that it wrote cannot be opened until the peers report its
 //! outcome. Bindings cannot wait, so a node recovers its stored sets before it runs any of them.
@@ -228,42 +228,12 @@ impl NodeCore {
     pub(in crate::deploy) fn store_replicated(self: &Arc<Self>) -> Result<()> {
         for core in self.with_descendants() {
             let members = Vec::from_iter(core.resources.lock().replicated.values().cloned());
-            if !core.plan.is_strict {
-                core.check_unstored(&members)?;
-                continue;
-            }
-
             core.check_unused_variables(&members)?;
             for member in members {
                 if member.check_storable(&core.plan)? {
                     let name = core.stored_set_name(&member.target);
                     member.set.store(&core.wal()?, &name)?;
                 }
-            }
-        }
-        Ok(())
-    }
-
-    /// Warns about the durable variables of `members`, which edition 1 keeps in memory.
-    ///
-    /// Also opens an existing log. If edition 2 has stored the variables there, they are then found to be unused. Otherwise
-    /// a later upgrade would bring back their outdated values.
-    fn check_unstored(&self, members: &[SetMember]) -> Result<()> {
-        let targets = members.iter().flat_map(|member| member.variables.values());
-        let durable: BTreeSet<_> = targets
-            .filter(|target| target.is_durable)
-            .map(Target::channel)
-            .collect();
-
-        if !durable.is_empty() && self.shard == 0 {
-            log_warning(&format!(
-                "`replicated` is not durable in edition 1, so a restart of a majority loses {} despite `@durable`: \
-                 add `\\* @edition: 2;` to the model",
-                list(durable)
-            ));
-
-            if host::disk().exists(&self.log_path()).unwrap_or(false) {
-                self.wal()?;
             }
         }
         Ok(())
@@ -360,11 +330,11 @@ impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
     /// Returns the process's copy of a plain variable that is replicated with Paxos among all processes that use it.
     /// `initial` must be the same for all of them.
     ///
-    /// From edition 2 on, a `@durable` variable is stored in each node's log, atomically with the other durable writes
+    /// A `@durable` variable is stored in each node's log, atomically with the other durable writes
     /// of its step, and survives any number of crashes. If a crash leaves such a step in doubt, the node starts only once
     /// a majority is up. Any other variable survives the crash of a minority of these processes.
     ///
-    /// One step can write several such variables if the same processes use them. From edition 2 on, all or none of them
+    /// One step can write several such variables if the same processes use them. All or none of them
     /// must be `@durable`. The [setting](Self::settings) `timeout` is the time after which a request is sent again.
     ///
     /// # Errors

@@ -64,8 +64,8 @@ impl<C: Any + Send + Sync> RunningNode<C> {
     ///
     /// # Errors
     /// Returns the first failure of an archetype, a service or the log. Also fails if the archetypes have terminated
-    /// and durable messages remain [undelivered](crate::deploy::Settings::peer_wait). From edition 2 on, that includes
-    /// reliable messages and the [work of library resources](crate::deploy::ResourceContext::delay_exit).
+    /// and durable or reliable messages remain [undelivered](crate::deploy::Settings::peer_wait), or the
+    /// [work of library resources](crate::deploy::ResourceContext::delay_exit) is unfinished.
     pub async fn run_until(&mut self, signal: impl Future<Output = ()>) -> Result<Counters> {
         self.tasks.run_until(signal).await
     }

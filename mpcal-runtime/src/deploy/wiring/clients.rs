@@ -231,9 +231,7 @@ impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
                 let client = core.shared(&name, || {
                     Ok::<_, Error>(ClientHandle::<R, A>::new(usage.capacity(start)))
                 })?;
-                if core.plan.is_strict {
-                    client.return_ambiguity();
-                }
+                client.return_ambiguity();
                 if let Some(is_durable) = self.overlap {
                     usage.expect_overlap(core, client.pairings(), is_durable)?;
                 }

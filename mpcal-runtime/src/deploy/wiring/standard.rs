@@ -82,7 +82,7 @@ impl Usage {
             .siblings(core)
             .any(|sibling| sibling.provider == Provider::Program)
         {
-            self.report_split(core, "a binding")?;
+            return Err(self.split_error("a binding"));
         }
 
         let name = format!(
@@ -94,9 +94,9 @@ impl Usage {
         Ok(name)
     }
 
-    /// Reports that the program makes two resources of one variable, because a sibling has `cause`.
-    pub(super) fn report_split(&self, core: &NodeCore, cause: &str) -> Result<()> {
-        core.plan.refuse_or_warn(format!(
+    /// Returns the error for a program that makes two resources of one variable, because a sibling has `cause`.
+    pub(super) fn split_error(&self, cause: &str) -> Error {
+        Error::new(format!(
             "`{}` does not share `{}` with a parameter that has {cause}, but the model was checked with one \
              resource: give each parameter a variable of its own",
             self.own_name(),

@@ -48,7 +48,7 @@ impl Usage {
         });
 
         if configured.is_some() && inherited.is_some() && configured != inherited {
-            self.report_split(core, "another duration")?;
+            return Err(self.split_error("another duration"));
         }
         Ok(configured.or(inherited).unwrap_or(TIMER..TIMER))
     }

@@ -206,7 +206,6 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     pub fn durable_variable<T: Data>(self, initial: &Shared<T>) -> Result<Erased<I, R, W>> {
         let target = &self.usage.target;
         if let Mode::Survey(plan) = &mut self.node.mode
-            && plan.is_strict
             && self.node.bindings.binders.contains_key(target.binding)
         {
             plan.replicable.push(target.clone());

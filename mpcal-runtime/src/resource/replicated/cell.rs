@@ -298,7 +298,7 @@ impl<K: Data> Cell for SetCell<K> {
         let log = log.ok_or_else(|| {
             Error::Resource(
                 "a section writes both a replicated variable and durable state in a log that the variable does not \
-                 use: mark all replicated variables `@durable` in a model of edition 2 or, in a hand-wired node, open \
+                 use: mark all replicated variables `@durable` or, in a hand-wired node, open \
                  the variable with `ReplicatedSet::durable` and that log"
                     .to_owned(),
             )
