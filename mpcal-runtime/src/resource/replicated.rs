@@ -322,10 +322,11 @@ impl<K: Data> ReplicatedSet<K> {
         variable_names(self.0.state.lock().member.acceptor_state())
     }
 
-    /// Asks the peers for their versions, and logs `warning` if one of them ever belongs to a rival history.
-    pub(crate) fn watch_history(&self, warning: String) {
+    /// Asks the peers for their versions, and fails the set's log with `error` if one of them ever belongs to a rival
+    /// history.
+    pub(crate) fn watch_history(&self, error: String) {
         let mut state = self.0.state.lock();
-        state.rival_warning = Some(warning);
+        state.rival_error = Some(error);
         state.needs_peer_version = true;
         state.member.request_versions();
         self.0.work.notify_one();

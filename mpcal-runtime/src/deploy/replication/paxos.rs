@@ -196,10 +196,10 @@ impl NodeCore {
             };
 
             let reset = core.plan.reset_advice(&target);
-            warn_of_departed_voters(&name, &set, &reset);
+            check_voters(&name, &set, &reset)?;
             set.watch_history(format!(
-                "the peers have restarted `{name}` in memory, so this node's stored copy is outdated and would replace \
-                 their values: restart no other node until you abandon the copies with {reset}"
+                "a peer has restarted `{name}` without its stored values, so this node's stored copy is outdated and would \
+                 replace the peer's values: restart no other node until you abandon the copies with {reset}"
             ));
             sets.push((name, set));
         }
@@ -298,15 +298,18 @@ impl SetMember {
     }
 }
 
-fn warn_of_departed_voters(name: &str, set: &ReplicatedSet<Value>, reset: &str) {
+/// Fails if the stored set `name` has voters that the constants no longer have.
+fn check_voters(name: &str, set: &ReplicatedSet<Value>, reset: &str) -> Result<()> {
     let departed = set.departed_voters();
-    if !departed.is_empty() {
-        log_warning(&format!(
-            "`{name}` counts the removed processes {} as crashed, and blocks unless the others are a majority: \
-             restore the earlier constants, or stop all nodes and reset its variables with {reset}",
-            list(departed)
-        ));
+    if departed.is_empty() {
+        return Ok(());
     }
+
+    Err(Error::new(format!(
+        "`{name}` would count the removed processes {} as crashed, and block unless the others are a majority: restore \
+         the earlier constants, or stop all nodes and reset its variables with {reset}",
+        list(departed)
+    )))
 }
 
 /// Warns periodically, and returns an error once `limit` has passed.

@@ -56,8 +56,8 @@ pub(super) struct SetState<K: Data> {
     pub(super) timed_out: bool,
     /// `true` if the protocol has made progress since the driver last ran, which resets the retry backoff.
     pub(super) made_progress: bool,
-    /// The warning to log when this member first meets a [rival](Member::is_rival) history.
-    pub(super) rival_warning: Option<String>,
+    /// The error with which the log fails when this member first meets a [rival](Member::is_rival) history.
+    pub(super) rival_error: Option<String>,
     /// `true` while this member waits for a peer's version, to compare their histories.
     pub(super) needs_peer_version: bool,
     /// The log positions that must be on disk before this member sends any message.
@@ -72,7 +72,7 @@ impl<K: Data> SetState<K> {
             waiting: Vec::new(),
             timed_out: false,
             made_progress: false,
-            rival_warning: None,
+            rival_error: None,
             needs_peer_version: false,
             marks: FlushBarrier::default(),
         }

@@ -147,22 +147,18 @@ pub(super) async fn run<K: Data>(
 }
 
 impl<K: Data> SetState<K> {
-    /// Warns if `message` shows a rival history, whose versions the protocol ignores.
-    fn compare_history(&mut self, message: &Message<K>) {
+    /// Returns the error to fail with if `message` shows a rival history, whose versions the protocol ignores.
+    fn compare_history(&mut self, message: &Message<K>) -> Option<String> {
         if let Message::Learn { version } | Message::Accept { version, .. } = message {
             self.needs_peer_version = false;
-            if let Some(warning) = self
-                .rival_warning
-                .take_if(|_| self.member.is_rival(version))
-            {
-                host::log_warning(&warning);
-            }
+            return self.rival_error.take_if(|_| self.member.is_rival(version));
         }
 
         // The request may have been lost, so each heartbeat of a peer repeats it.
         if self.needs_peer_version && matches!(message, Message::Status { number: 1.., .. }) {
             self.member.request_versions();
         }
+        None
     }
 }
 
@@ -234,7 +230,9 @@ impl<K: Data> SetCell<K> {
         let mut state = self.state.lock();
         let number = state.member.version().map(|version| version.number);
         let bootstrap_count = state.member.bootstrap_count();
-        state.compare_history(&message);
+        if let (Some(error), Some(log)) = (state.compare_history(&message), self.log.get()) {
+            log.wal().halt(error);
+        }
         if !state.member.on_message(message) {
             return;
         }
