@@ -110,7 +110,7 @@ pub trait Deployable: Wiring {}
 
 impl<M: Wiring> Deployable for M {}
 
-/// The time for which [`Deployment::restart`] waits for the outcome of a step that is in doubt.
+/// The time for which [`Deployment::restart`] waits for the node's peers.
 const RESTART_LIMIT: Duration = Duration::from_secs(30);
 
 /// The definition of a model's nodes: the generated wiring of the model `M`, and the program's bindings and services.
@@ -325,8 +325,9 @@ impl<M: Wiring> Deployment<M> {
 
     /// Starts the node `name` of `cluster`. It recovers from its log, and reconnects to its peers as they come up.
     ///
-    /// If a crash has left a write to a [replicated](BindContext::replicated) variable in doubt, this waits for a majority
-    /// of its nodes, so start those concurrently.
+    /// Start the nodes concurrently, because this can wait for them. A node with an empty directory waits until each peer
+    /// that may keep a log has confirmed that it is [new](Settings::is_new). If a crash has left a write to a
+    /// [replicated](BindContext::replicated) variable in doubt, the node waits for a majority of that variable's nodes.
     ///
     /// # Errors
     /// Fails if a binding is missing, if `cluster` does not fit the model, or if a resource cannot be opened.
@@ -372,8 +373,8 @@ impl<M: Wiring> Deployment<M> {
     /// Starts the node of the process `id` again after it was [killed](RunningCluster::kill), and adds it to `running`.
     ///
     /// # Errors
-    /// Fails if no node lists the process, or if the node fails to [start](Self::start). Also fails if the node has a
-    /// step in doubt that no majority settles within 30 seconds; use [`start_all`](Self::start_all) then.
+    /// Fails if no node lists the process, or if the node fails to [start](Self::start). Also fails if the node waits for
+    /// its peers for 30 seconds; use [`start_all`](Self::start_all) then.
     pub async fn restart(
         &self,
         running: &mut RunningCluster<M::Constants>,
@@ -381,11 +382,13 @@ impl<M: Wiring> Deployment<M> {
     ) -> Result<()> {
         let cluster = running.cluster();
         let name = cluster.node_of(id)?;
+        let mut cluster = cluster.erased();
+        cluster.settings.is_new = false;
 
         // The caller cannot restart another node while this call borrows `running`.
         let starting = self
             .definition
-            .start(cluster.erased(), name, None, Some(RESTART_LIMIT));
+            .start(cluster, name, None, Some(RESTART_LIMIT));
         running.insert(RunningNode::new(starting.await?));
         Ok(())
     }

@@ -326,6 +326,12 @@ impl Wal {
     /// The same for the logs of fixed nodes.
     pub(crate) const NODES: &'static str = "mpcal.nodes";
 
+    /// The same for the positions of members' logs.
+    pub(crate) const MEMBER_LOGS: &'static str = "mpcal.members";
+
+    /// The same for the constants and processes with which a generated node has written the log.
+    pub(crate) const NODE_RECORD: &'static str = "mpcal.record";
+
     /// Opens the log at `path`, or creates an empty one. The log's other files are placed in the same directory.
     ///
     /// Prefer [`open_with_watermark`](Self::open_with_watermark). This method can take a deleted, truncated or outdated
@@ -482,8 +488,19 @@ impl Wal {
     #[must_use]
     pub fn unclaimed(&self) -> Vec<String> {
         let mut names = self.0.catalog.unclaimed();
-        names.retain(|name| name != Self::IDENTITIES && name != Self::NODES);
+        let own = [
+            Self::IDENTITIES,
+            Self::NODES,
+            Self::MEMBER_LOGS,
+            Self::NODE_RECORD,
+        ];
+        names.retain(|name| !own.contains(&name.as_str()));
         names
+    }
+
+    /// Returns `true` if a log that was just opened holds no value.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.catalog.unclaimed().is_empty()
     }
 
     /// Returns `true` if the log has a value called `name`, whether it is open or not.

@@ -96,7 +96,7 @@ impl Site {
         }
         fs::write(cluster.path("raftkv.toml"), raftkv)?;
 
-        let mut locksvc = "lost_data = 'stop'\n[constants]\nNumClients = 1\n".to_owned();
+        let mut locksvc = "[constants]\nNumClients = 1\n".to_owned();
         for (id, process) in [LOCK_SERVER, LOCK_CLIENT].into_iter().enumerate() {
             let address = free_address();
             let metrics = http[process];
@@ -129,7 +129,9 @@ impl Site {
             ),
             LOCK_CLIENT => command(
                 built("locksvc".as_ref()),
-                &format!("--cluster locksvc.toml --node node-{process} --data node-{process}"),
+                &format!(
+                    "--cluster locksvc.toml --node node-{process} --data node-{process} --new"
+                ),
             ),
             server => command(
                 built("raftkv".as_ref()),

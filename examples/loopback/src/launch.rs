@@ -20,7 +20,7 @@ pub async fn launch<M: Deployable>(
     cluster.settings.peer_wait = Duration::from_secs(9);
     cluster.settings.drain = Duration::from_secs(1);
 
-    // Earlier releases compiled the same models in edition 1, which gives them another hash.
+    // Earlier releases give the same models another hash.
     cluster.settings.accept_other_versions = true;
 
     let mut nodes = match deployment.launch(&cluster, process).await {

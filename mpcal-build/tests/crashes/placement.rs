@@ -81,7 +81,7 @@ fn the_processes_of_a_node_lose_their_disk_together() {
 fn an_allowed_loss_that_was_not_checked_is_an_assumption() {
     let volatile = STORED.replace("\\* @durable", "");
     for (model, settings, flags, is_assumed) in [
-        (STORED, "", "", true),
+        (STORED, "", "", false),
         (STORED, "lost_data = 'continue'", "--crashes 1", true),
         (STORED, "lost_data = 'continue'", "--lost-disks 1", false),
         (STORED, "lost_data = 'stop'", "", false),

@@ -81,12 +81,17 @@ pub struct Settings {
     /// The names of stored values that a starting node deletes if it does not use them. A name covers its parts in all
     /// shards: `sold` covers `sold[1]`. Any other unused value keeps the node from starting.
     pub discard: Vec<String>,
-    /// The reaction of a node that returns without its log. With `None`, the default, the node continues, but it and its
-    /// peers warn at every start until the operator [accepts the loss](Self::accept_loss).
+    /// The reaction of a node that returns without its log. `None`, the default, means [`LostData::Stop`].
     pub lost_data: Option<LostData>,
-    /// The ids of the losses of data that the operator accepts, as given in a node's error or warning. That node then runs
+    /// The ids of the losses of data that the operator accepts, as given in a node's error. That node then runs
     /// with the state that it has. An id covers no later loss.
     pub accept_loss: Vec<String>,
+    /// The ids of the changes to a node's constants or processes that the operator accepts, as given in the node's error.
+    /// An id covers no other change.
+    pub accept_change: Vec<String>,
+    /// `true` if the operator knows that the starting node has never run. It then does not wait for its peers to confirm
+    /// that. A node whose log shows that it has run refuses to start with this setting. Default: `false`.
+    pub is_new: bool,
     /// `true` if a node accepts peers that run another version of the model, for a rolling upgrade. Default: `false`.
     pub accept_other_versions: bool,
     /// `true` if a node serves the values of its variables in its status, on request. Default: `false`.
@@ -114,7 +119,8 @@ pub struct Settings {
 #[non_exhaustive]
 pub enum LostData {
     /// The node fails, and its peers refuse it, until the operator restores its log or
-    /// [accepts the loss](Settings::accept_loss).
+    /// [accepts the loss](Settings::accept_loss). A node with an empty directory therefore takes no step until each peer
+    /// that may keep a log has confirmed that it is [new](Settings::is_new).
     Stop,
     /// The node warns once, and continues from its initial values. Check the model with `verify --lost-disks` first.
     Continue,
@@ -154,6 +160,8 @@ impl Default for Settings {
             discard: Vec::new(),
             lost_data: None,
             accept_loss: Vec::new(),
+            accept_change: Vec::new(),
+            is_new: false,
             accept_other_versions: false,
             expose_variables: false,
             shards: 1,
@@ -168,6 +176,11 @@ impl Default for Settings {
 }
 
 impl Settings {
+    /// Returns `true` if a node that has lost its log runs on from its initial values.
+    pub(super) fn tolerates_loss(&self) -> bool {
+        self.lost_data == Some(LostData::Continue)
+    }
+
     /// Returns `true` if peers must authenticate, with a secret or a certificate.
     pub(super) fn is_protected(&self) -> bool {
         self.mailboxes.is_protected()

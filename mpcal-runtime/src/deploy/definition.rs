@@ -10,6 +10,7 @@ use super::aliasing;
 use super::choices::GivenValues;
 use super::cluster::{AnyCluster, NodeSpec, Settings};
 use super::error::{self, BoxError, Error, Result};
+use super::membership::constant_values;
 use super::model::{AnyConstants, AnyModel, Source};
 use super::node::NodeCore;
 use super::plan::{Fault, Plan};
@@ -100,7 +101,11 @@ impl Definition {
     ) -> Result<(Plan, Identity), Fault> {
         let identity = (self.model.identify)(constants)
             .map_err(|error| Error::from(error).about("invalid constants"))?;
-        let mut plan = Plan::default();
+        let mut plan = Plan {
+            constants: constant_values(&self.model, constants)?,
+            has_node_code: !self.hooks.is_empty(),
+            ..Plan::default()
+        };
         plan.choices.given = initial.clone();
 
         let wired = (self.model.wire)(
@@ -123,6 +128,13 @@ impl Definition {
                 Error::new(format!("`{name}` has no instance of an archetype to run")).into(),
             );
         }
+        for service in &self.services {
+            let processes = plan.processes.iter().enumerate();
+            let served = processes.filter(|(_, process)| Some(process.name) == service.process);
+            plan.stateful.extend(served.map(|(position, _)| position));
+            plan.has_node_code |= service.process.is_none();
+        }
+
         plan.stored_names.clone_from(&self.bindings.stored_names);
         plan.check_stored_names()?;
         for embedding in &self.embeddings {

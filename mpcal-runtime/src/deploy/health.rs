@@ -20,19 +20,41 @@ use crate::wal::Wal;
 /// The part of a node's state that can be read at any time. A starting node holds its resources during recovery.
 pub(super) struct Health {
     has_started: AtomicBool,
+    /// The description of what a starting node waits for.
+    wait: Mutex<Option<String>>,
     /// The result of the last inspection.
     problems: Mutex<Vec<Problem>>,
     /// The nodes of the cluster, as of the last reload.
     pub(super) nodes: Mutex<Vec<NodeSpec>>,
 }
 
+/// A guard that shows a wait of a starting node in its status, until it is dropped.
+pub(super) struct WaitStatus<'h>(&'h Health);
+
+impl WaitStatus<'_> {
+    pub(super) fn set(&self, description: &str) {
+        *self.0.wait.lock() = Some(description.to_owned());
+    }
+}
+
+impl Drop for WaitStatus<'_> {
+    fn drop(&mut self) {
+        *self.0.wait.lock() = None;
+    }
+}
+
 impl Health {
     pub(super) fn new(nodes: &[NodeSpec]) -> Arc<Self> {
         Arc::new(Self {
             has_started: AtomicBool::new(false),
+            wait: Mutex::default(),
             problems: Mutex::default(),
             nodes: Mutex::new(nodes.to_vec()),
         })
+    }
+
+    pub(super) fn begin_wait(&self) -> WaitStatus<'_> {
+        WaitStatus(self)
     }
 
     pub(super) fn mark_started(&self) {
@@ -95,7 +117,10 @@ impl NodeCore {
         match problems.iter().find(|problem| stops_service(problem.kind)) {
             Some(problem) => Err(problem.to_string()),
             None if self.health.has_started() => Ok(()),
-            None => Err("starting".to_owned()),
+            None => {
+                let wait = self.health.wait.lock().clone();
+                Err(wait.unwrap_or_else(|| "starting".to_owned()))
+            }
         }
     }
 

@@ -4,12 +4,19 @@
 //! remembers the [lineage] of the log, as far as it has seen it. Two nodes [compare](protocol) their memories before any
 //! mailbox connects them, and a starting node does so with the peers that it can reach before it takes a step.
 //!
-//! Members of open sets have [disk identities](super::membership) instead.
+//! A node with a new log [waits](first_start) for all peers that may remember another. The log also has a [record] of the
+//! node's constants and processes, whose [changes] the operator must accept.
+//!
+//! Members of open sets have [disk identities](super::membership) instead, and a [simpler comparison](members).
 
+mod changes;
+mod first_start;
 mod gatekeeper;
 mod late_log;
 mod lineage;
+mod members;
 mod protocol;
+mod record;
 mod table;
 mod verdict;
 mod volumes;
@@ -25,18 +32,22 @@ use futures_util::FutureExt;
 use futures_util::future::{join, join_all};
 use tracing::Instrument;
 
+pub(super) use self::changes::{check_changes, record_changes};
+pub(super) use self::first_start::{check_declared_new, needs_confirmation, report_wait};
 pub(super) use self::gatekeeper::Gatekeeper;
 pub(super) use self::late_log::{has_late_log, late_log_failure, open_log};
 use self::lineage::{Lineage, Sighting};
+pub(super) use self::members::{MemberLog, witness_members};
 use self::protocol::{CHANNEL, Refusal};
+pub(super) use self::record::NodeRecord;
 use self::table::{Records, Table};
-use self::verdict::{Verdict, describe_loss};
-pub(super) use self::volumes::check_owner;
-use super::cluster::{LostData, NodeSpec};
+use self::verdict::describe_loss;
+pub(super) use self::volumes::{check_owner, has_log};
+use super::cluster::NodeSpec;
 use super::error::{Error, Result};
 use super::membership::Disks;
 use super::node::NodeCore;
-use crate::host::{self, Boxed, Channels, log_warning};
+use crate::host::{self, Boxed, Channels};
 use crate::resource::Control;
 use crate::value::Value;
 use crate::wal::Wal;
@@ -84,8 +95,9 @@ pub(super) fn guard(core: &Arc<NodeCore>, port: &Channels) -> Result<()> {
 
 /// Records the start of this run, and compares the log with the memories of the reachable peers. Later calls do nothing.
 ///
-/// The log must not be paused. One that is not open yet is [late](late_log).
-pub(super) async fn establish(core: &NodeCore) -> Result<()> {
+/// A new log waits for all peers that may remember another, for at most `limit`. The log must not be paused. One that is
+/// not open yet is [late](late_log).
+pub(super) async fn establish(core: &NodeCore, limit: Option<Duration>) -> Result<()> {
     let gatekeeper = core.resources.lock().gatekeeper.clone();
     let Some(gatekeeper) = gatekeeper.filter(|gatekeeper| !gatekeeper.state.lock().is_open) else {
         return Ok(());
@@ -106,14 +118,21 @@ pub(super) async fn establish(core: &NodeCore) -> Result<()> {
     let storing = store_positions(gatekeeper.clone());
     if wal.is_some() {
         spawn(core, Box::pin(storing));
+        if needs_confirmation(core) && !gatekeeper.tolerates_loss {
+            check_unique(core, &gatekeeper).await?;
+            first_start::await_peers(core, &gatekeeper, &peers_with_logs(core), limit).await?;
+        }
+
+        // The peers store this run only if it is confirmed soon after an exchange, so those of a long wait do not suffice.
         consult_peers(core, &gatekeeper, &table).await?;
+        core.record().confirm();
         spawn(core, Box::pin(enforce_failure(gatekeeper.clone())));
     } else {
         let announcing = late_log::announce(gatekeeper.clone());
         spawn(core, Box::pin(join(storing, announcing).map(drop)));
 
         // Only the peers can tell a node that never has a log from one that has lost a late log.
-        if gatekeeper.policy == Some(LostData::Stop) {
+        if !gatekeeper.tolerates_loss {
             consult_peers(core, &gatekeeper, &table).await?;
         }
     }
@@ -133,13 +152,14 @@ fn start_run(core: &NodeCore, gatekeeper: &Gatekeeper, table: &Table, wal: &Wal)
     let loss = table.own().and_then(|own| own.loss);
     let id = loss.as_ref().map(|loss| format!("{:016x}", loss.id));
     let is_accepted = id.is_some_and(|id| settings.accept_loss.contains(&id));
-    let is_tolerated = settings.lost_data == Some(LostData::Continue);
     match &loss {
-        Some(_) if is_accepted => tracing::info!("the loss of data is accepted"),
-        Some(loss) if loss.is_fatal || settings.lost_data == Some(LostData::Stop) => {
+        Some(_) if is_accepted => {
+            tracing::info!("the loss of data is accepted");
+            core.record().confirm();
+        }
+        Some(loss) if loss.is_fatal || !settings.tolerates_loss() => {
             return Err(Error::new(describe_loss(name, core.data(), loss)));
         }
-        Some(loss) if !is_tolerated => log_warning(&describe_loss(name, core.data(), loss)),
         Some(_) | None => {}
     }
 
@@ -153,7 +173,7 @@ fn start_run(core: &NodeCore, gatekeeper: &Gatekeeper, table: &Table, wal: &Wal)
         if let Some(own) = &mut records.own {
             if is_accepted {
                 own.accept_loss();
-            } else if is_tolerated {
+            } else {
                 own.loss = None;
             }
             own.start_run(gatekeeper.own.run, wal.recovered());
@@ -191,10 +211,32 @@ fn expect_log(log: u64) -> Sighting {
     }
 }
 
+/// Returns the other fixed nodes that may keep a log.
+fn peers_with_logs(core: &NodeCore) -> Vec<NodeSpec> {
+    let nodes = &core.cluster.nodes;
+    let with_logs = core.plan.nodes_with_logs(&core.placement, nodes.len());
+    let peers = with_logs.into_iter().filter(|node| *node != core.index);
+    let names: BTreeSet<_> = peers.map(|node| &nodes[node].name).collect();
+
+    let mut fixed = core.plan.fixed_nodes(nodes, &core.placement);
+    fixed.retain(|node| names.contains(&node.name));
+    fixed
+}
+
 /// Returns the peers that may know this log.
 fn witnesses(core: &NodeCore, gatekeeper: &Gatekeeper, table: &Table) -> Vec<NodeSpec> {
     let nodes = core.plan.fixed_nodes(&core.cluster.nodes, &core.placement);
-    let neighbours = neighbours(&nodes, &core.spec().name);
+    let mut neighbours = neighbours(&nodes, &core.spec().name);
+
+    // Two nodes that never have a log have nothing to compare.
+    let node_count = core.cluster.nodes.len();
+    let with_logs = core.plan.nodes_with_logs(&core.placement, node_count);
+    if table.wal().is_none() && !with_logs.contains(&core.index) {
+        let names = with_logs.iter().map(|node| &core.cluster.nodes[*node].name);
+        let names: BTreeSet<_> = names.map(String::as_str).collect();
+        neighbours.retain(|name| names.contains(name));
+    }
+
     let is_witness = |node: &&NodeSpec| {
         let is_admitted = gatekeeper.state.lock().admitted.contains_key(&node.name);
         is_admitted || neighbours.contains(node.name.as_str()) || table.peer(&node.name).is_some()
@@ -232,9 +274,6 @@ async fn consult_peers(core: &NodeCore, gatekeeper: &Arc<Gatekeeper>, table: &Ta
             Err(_) => {}
         }
 
-        if table.peer(&peer.name).is_some_and(|known| known.has_loss) {
-            log_warning(&gatekeeper.describe_peer_loss(&peer.name, Verdict::WarnUntilAccepted));
-        }
         let calls = keep_calling(gatekeeper.clone(), peer.name.clone());
         spawn(core, Box::pin(calls));
     }

@@ -11,7 +11,7 @@
 //! | `registry` | a fixed node's side of the connections |
 //! | `registration` | a member node's side |
 //! | `directory` | the members' inboxes, which the node's links follow |
-//! | `disks` | the identity of each durable member's log, which is all that is stored |
+//! | `disks` | the identity of each durable member's log |
 //! | `history` | a bounded memory of past members |
 
 mod directory;
@@ -29,11 +29,12 @@ use std::sync::Arc;
 pub(super) use self::directory::Directory;
 pub use self::discovery::Member;
 pub(super) use self::discovery::{ConstantTable, ConstantValues, constant_values};
-pub(super) use self::disks::Disks;
+pub(super) use self::disks::{Disks, MemberTable};
 use self::protocol::{Description, Entry, Terms};
 pub(super) use self::registration::reconnection_limit;
 use super::cluster::{NodeSpec, Settings};
 use super::error::{Error, Result};
+use super::identity::{MemberLog, witness_members};
 use super::node::NodeCore;
 use super::plan::{Placement, Plan};
 use crate::host::{self, Boxed};
@@ -114,6 +115,7 @@ impl Membership {
         let wal = core.resources.lock().wal.clone();
         let disks = wal.as_ref().map(Disks::open).transpose()?;
         if let Role::Fixed(constants) = self.role {
+            witness_members(core)?;
             let description = Description::new(core, constants);
             return registry::serve(core, description, self.directory, disks);
         }
@@ -130,7 +132,11 @@ impl Membership {
             disks.flushed().await?;
         }
 
-        registration::register(entry, disks, settings.mailboxes.clone(), self.directory).await
+        let mut log = None;
+        if let Some(wal) = &wal {
+            log = Some(MemberLog::start(wal, entry.ids.clone(), settings.mailboxes.clone()).await?);
+        }
+        registration::register(core, entry, disks, log, self.directory).await
     }
 }
 

@@ -16,7 +16,7 @@ use super::cluster::{AnyCluster, NodeSpec, ResourceSettings};
 use super::error::{BoxError, Error, Result, list};
 use super::exits;
 use super::health::Health;
-use super::identity::{self, Gatekeeper};
+use super::identity::{self, Gatekeeper, NodeRecord};
 use super::links::DurableLink;
 use super::membership::Directory;
 use super::model::typed;
@@ -71,6 +71,8 @@ pub(super) struct NodeCore {
 pub(super) struct NodeResources {
     pub(super) channels: Option<Channels>,
     pub(super) wal: Option<Wal>,
+    /// The node's record of its constants and processes. Only the outermost model of shard 0 uses it.
+    record: Arc<NodeRecord>,
     /// `true` while the log, open or not, is [paused](Wal::set_paused).
     is_log_paused: bool,
     /// The tasks of library resources, until the node starts them as services.
@@ -177,11 +179,16 @@ impl NodeCore {
         tracing::info!(path = %path.display(), "opened the write-ahead log");
         wal.declare_opaque_sets(self.plan.opaque_sets.clone());
         wal.set_paused(resources.is_log_paused);
+        resources.record.attach(&wal, !self.health.has_started())?;
         Ok(resources.wal.insert(wal).clone())
     }
 
     pub(super) fn opened_wal(&self) -> Option<Wal> {
         self.root().resources.lock().wal.clone()
+    }
+
+    pub(super) fn record(&self) -> Arc<NodeRecord> {
+        self.root().resources.lock().record.clone()
     }
 
     /// Opens the log if it exists, even if no resource will.

@@ -13,6 +13,7 @@ use super::custom_inboxes::CustomInboxes;
 use super::embedded::EmbeddedModel;
 use super::error::{Error, Result, list};
 use super::links::LinkPlan;
+use super::membership::ConstantValues;
 use super::node::Target;
 use super::selection::Selection;
 use crate::value::Value;
@@ -21,7 +22,14 @@ use crate::value::opaque::renaming::SetDescription;
 /// The result of a survey. A process is identified by its position in `processes`.
 #[derive(Default)]
 pub(super) struct Plan {
+    /// The constants that production uses, apart from operators.
+    pub(super) constants: ConstantValues,
     pub(super) processes: Vec<PlannedProcess>,
+    /// The processes that may have state in their node's log: durable state of the model, or that of a binding, a library
+    /// resource or a service.
+    pub(super) stateful: BTreeSet<usize>,
+    /// `true` if the program runs a hook or a service on every node, which may open the node's log.
+    pub(super) has_node_code: bool,
     /// The uses of each plain or in-memory variable, and the reads of each link.
     pub(super) claims: BTreeMap<&'static str, Vec<Claim>>,
     /// The parameters to which each variable is passed.
@@ -187,6 +195,10 @@ impl Plan {
         for (name, settings) in &model.plan.resources {
             self.resources.entry(name).or_default().extend(settings);
         }
+        let stateful = model.plan.stateful.iter();
+        self.stateful
+            .extend(stateful.map(|process| model.partners[*process]));
+        self.has_node_code |= model.plan.has_node_code;
         self.leases.extend(&model.plan.leases);
         self.missing.extend(model.plan.missing.iter().cloned());
         self.embedded.push(model);
@@ -207,6 +219,23 @@ impl Plan {
         Err(Error::new(format!(
             "the model leaves bindings open:{lines}\n{help}"
         )))
+    }
+
+    /// Returns the positions of the nodes that may keep a log, among `node_count` nodes.
+    pub(super) fn nodes_with_logs(
+        &self,
+        placement: &Placement,
+        node_count: usize,
+    ) -> BTreeSet<usize> {
+        // Each fixed node stores the identities of the members' logs.
+        let has_stateful_member = self.stateful.iter().any(|it| self.is_member(*it));
+        if self.has_node_code || has_stateful_member {
+            return (0..node_count).collect();
+        }
+        self.stateful
+            .iter()
+            .filter_map(|it| placement[*it])
+            .collect()
     }
 
     /// Returns the process's name in messages, such as `server(1)`.

@@ -38,7 +38,8 @@ impl<M: Wiring> Deployment<M> {
     ///
     /// | Command line | Effect |
     /// | --- | --- |
-    /// | `[--data DIR]` | runs all nodes in this process |
+    /// | `[--data DIR]` | runs all nodes in this process, with their logs in `data` by default |
+    /// | `--temporary` | does the same with logs that it deletes at the end |
     /// | `--print-cluster [--base-port PORT]` | prints a cluster file for this machine |
     /// | `--cluster FILE [--node NAME] [--data DIR]` | runs one node |
     /// | `--join ADDRESS --id ID [--cluster FILE] [--data DIR]` | runs a [new member](Self::discover) of an open set |
@@ -47,8 +48,10 @@ impl<M: Wiring> Deployment<M> {
     /// | `--verify-backup DIR` | [verifies](Backup::open) a backup |
     /// | `--cluster FILE --restore DIR [--node NAME] [--data DIR]` | [restores](Self::restore) all nodes, or one |
     /// | `… --metrics ADDRESS` | also serves metrics, probes and the status over HTTP |
+    /// | `… --new` | also declares that the node [has never run](super::Settings::is_new) |
     /// | `… --set-aside ID,…` | also [sets durable messages aside](super::Settings::set_aside) |
     /// | `… --accept-loss ID,…` | also [accepts a loss of data](super::Settings::accept_loss) |
+    /// | `… --accept-change ID,…` | also [accepts other constants or processes](super::Settings::accept_change) |
     ///
     /// The function starts a tokio runtime, and logs to standard error as `RUST_LOG` says. Ctrl-C and `SIGTERM` shut
     /// the node down gracefully, and `SIGHUP` makes it read the peers from the cluster file again. Requests and replies
@@ -155,7 +158,7 @@ impl Definition {
         let mut node = tokio::select! {
             biased;
             started = self.start_node(&options, Some(&console)) => started?,
-            // A node whose last step is in doubt may wait for its peers indefinitely.
+            // A node that is new, or whose last step is in doubt, may wait for its peers indefinitely.
             () = &mut shutdown => return Ok(()),
         };
         process::notify_ready();

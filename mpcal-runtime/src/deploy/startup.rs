@@ -13,7 +13,7 @@ use super::cluster::{AnyCluster, NodeSpec};
 use super::definition::Definition;
 use super::error::{Error, Result};
 use super::health::Health;
-use super::membership::{self, Membership};
+use super::membership::Membership;
 use super::node::{NodeCore, NodeResources};
 use super::plan::Plan;
 use super::running::Tasks;
@@ -29,8 +29,10 @@ struct Startup<'a> {
     plan: Arc<Plan>,
     identity: Identity,
     console: Option<&'a Console>,
-    /// The longest wait for the outcome of a step that is in doubt.
+    /// The longest wait for the outcome of a step that is in doubt, or for the confirmation that the node is new.
     recovery_limit: Option<Duration>,
+    /// `true` if all nodes start together without a log, so that none can remember another.
+    is_new_cluster: bool,
     on_open: Observer,
 }
 
@@ -79,6 +81,7 @@ impl Definition {
                 identity,
                 console,
                 recovery_limit,
+                is_new_cluster: false,
                 on_open,
             };
             startup.start(&cluster, index, listener).await
@@ -110,6 +113,7 @@ impl Definition {
                 identity,
                 console,
                 recovery_limit: None,
+                is_new_cluster: !cluster.nodes.iter().any(|node| has_log(&cluster, node)),
                 on_open: Box::new(|_| ()),
             };
             let (startup, description) = (&startup, &cluster);
@@ -167,9 +171,7 @@ impl Startup<'_> {
             identity,
             ..
         } = self;
-        let mut constants = (!plan.open_sets.is_empty())
-            .then(|| membership::constant_values(&definition.model, &cluster.constants))
-            .transpose()?;
+        let mut constants = (!plan.open_sets.is_empty()).then(|| plan.constants.clone());
         if let Some(constants) = &mut constants {
             plan.choices.share(constants);
         }
@@ -233,6 +235,8 @@ impl Startup<'_> {
         self.definition.run_hooks(&core)?;
         backup::check_restore_finished(&core)?;
         core.open_existing_log()?;
+        identity::check_declared_new(&core)?;
+        identity::check_changes(&core)?;
         core.recover_replicated(self.recovery_limit).await?;
 
         // Any resource may refuse its stored value, and the earlier program must then find the log as it left it.
@@ -243,11 +247,17 @@ impl Startup<'_> {
         core.store_replicated()?;
         let choices = core.check_choices()?;
         let obsolete = core.check_orphans()?;
+        identity::record_changes(&core);
         core.set_log_paused(false);
         if let Some(record) = choices {
             record.store().await?;
         }
-        identity::establish(&core).await?;
+
+        // Asking every peer would make the start of a large cluster quadratic.
+        if self.is_new_cluster {
+            core.record().confirm();
+        }
+        identity::establish(&core, self.recovery_limit).await?;
 
         if let Some(wal) = core.opened_wal() {
             wal.discard(&obsolete).await?;
@@ -257,6 +267,10 @@ impl Startup<'_> {
             let task = membership.enter(&core).await?;
             tasks.spawn_service(Box::pin(task));
         }
+
+        let record = core.record();
+        record.confirm();
+        record.flushed().await?;
 
         backup::serve(&core)?;
         tasks.has_started = true;
@@ -277,6 +291,12 @@ impl Startup<'_> {
         core.health.mark_started();
         Ok(tasks)
     }
+}
+
+/// Returns `true` if the data directory of `node` has its log.
+fn has_log(cluster: &AnyCluster, node: &NodeSpec) -> bool {
+    let directory = node.data.as_ref().unwrap_or(&cluster.settings.data);
+    identity::has_log(directory, &node.name)
 }
 
 /// Binds the port of `node`, and replaces a port of 0 in its address.

@@ -353,6 +353,7 @@ impl<'a> ProcessWiring<'_, 'a> {
             Mode::Survey(plan) => {
                 plan.durable.insert(pattern);
                 plan.choices.durable_processes.insert(self.position);
+                plan.stateful.insert(self.position);
                 Ok(None)
             }
             Mode::Start(Start { core, .. }) => Ok(Some((
@@ -419,8 +420,15 @@ impl Usage {
     /// Records that the program or a library supplies the resource, which may use any setting and the node's port.
     fn survey_custom(&self, plan: &mut Plan) {
         self.configurable(plan, ResourceSettings::ALL);
+        self.survey_state(plan, true);
         let members = plan.members.entry(self.target.channel()).or_default();
         members.insert(self.target.process);
+    }
+
+    /// Records that the process has state in its node's log, if `is_durable`.
+    fn survey_state(&self, plan: &mut Plan, is_durable: bool) {
+        plan.stateful
+            .extend(is_durable.then_some(self.target.process));
     }
 
     /// Prefixes `error` with the parameter and its process.

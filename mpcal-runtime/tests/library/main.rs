@@ -28,6 +28,7 @@ mod serializability;
 mod shortages;
 #[cfg(feature = "signatures")]
 mod signed;
+mod starts;
 mod starvation;
 mod stepper;
 mod synchronous;

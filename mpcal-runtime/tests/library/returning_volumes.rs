@@ -118,10 +118,13 @@ impl Site {
             last_message: 0,
             directory: tempfile::tempdir().unwrap(),
         };
+        site.cluster.settings.is_new = true;
         for node in [0, 1] {
             site.cluster.nodes[node].data = Some(site.volume(node, 'a'));
             site.start(node).await.unwrap();
         }
+        site.cluster.settings.is_new = false;
+
         site.exchange("the first start").await;
         site
     }
@@ -211,7 +214,7 @@ impl Site {
 ///
 /// The step `0b` mounts the volume `b` on node 0, and `0+b` first creates it as a copy of the node's current volume.
 async fn check(script: &str) {
-    for policy in [Some(LostData::Stop), Some(LostData::Continue), None] {
+    for policy in [None, Some(LostData::Continue)] {
         let mut site = Site::new(policy).await;
         for (index, step) in script.split(' ').enumerate() {
             let node = usize::from(step.starts_with('1'));
@@ -277,14 +280,14 @@ async fn a_former_log_is_an_old_copy_even_if_a_wipe_is_tolerated() {
 
 #[tokio::test]
 async fn a_wiped_node_says_that_it_would_continue_with_an_empty_state() {
-    let mut site = Site::new(Some(LostData::Stop)).await;
+    let mut site = Site::new(None).await;
     let error = site.mount(0, 'b').await.unwrap();
     assert!(error.contains("continue with an empty state"), "{error}");
 }
 
 #[tokio::test]
 async fn a_refusal_names_the_only_node_that_was_restored() {
-    let mut site = Site::new(Some(LostData::Stop)).await;
+    let mut site = Site::new(None).await;
     let directory = site.directory.path().join("backup");
     let backup = site.deployment.backup(&site.cluster, directory).await;
     let backup = backup.unwrap();

@@ -317,13 +317,30 @@ impl SimulatedCluster {
         let name = name.to_owned();
         let is_fail_stop = self.is_fail_stop.clone();
         let mut has_started = false;
-        move || match std::mem::replace(&mut has_started, true)
-            && is_fail_stop.load(Ordering::Relaxed)
-        {
-            true => Box::pin(pending()) as Boxed<_>,
-            false => Box::pin(deployment.run_node(&cluster, &name)),
+        move || -> Boxed<_> {
+            let is_restart = std::mem::replace(&mut has_started, true);
+            if is_restart && is_fail_stop.load(Ordering::Relaxed) {
+                return Box::pin(pending());
+            }
+
+            let (deployment, mut cluster, name) =
+                (deployment.clone(), cluster.clone(), name.clone());
+            Box::pin(async move {
+                // A new node must not wait for a peer that has crashed for good, or that the workload starts later.
+                cluster.settings.is_new = !is_restart && !has_log(&cluster, &name);
+                deployment.run_node(&cluster, &name).await
+            })
         }
     }
+}
+
+/// Returns `true` if the disk of the current simulated node has the log of the node `name`.
+fn has_log<C>(cluster: &Cluster<C>, name: &str) -> bool {
+    let node = cluster.nodes.iter().find(|node| node.name == name);
+    let directory = node.and_then(|node| node.data.as_ref());
+    let directory = directory.unwrap_or(&cluster.settings.data);
+    let log = directory.join(format!("{name}.wal"));
+    host::disk().exists(&log).unwrap_or(false)
 }
 
 /// Finds the process `id` among the `running` nodes, and returns it with its node.

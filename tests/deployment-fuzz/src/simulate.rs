@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::Result;
 use fastrand::Rng;
 use mpcal_check::simulation::{Failure, Fault, Faults, Plan, Simulation};
-use mpcal_runtime::deploy::{BoxError, Cluster, Deployment};
+use mpcal_runtime::deploy::{BoxError, Cluster, Deployment, LostData};
 use mpcal_runtime::host;
 use mpcal_runtime::standard::ClientHandle;
 use parking_lot::Mutex;
@@ -154,9 +154,12 @@ pub(crate) fn simulate(
 /// Runs a node as its `main` does, so that it exits when its processes have terminated.
 async fn run_node(
     deployment: Deployment<AnyModel>,
-    cluster: Cluster<Wire>,
+    mut cluster: Cluster<Wire>,
     name: String,
 ) -> Result<()> {
+    // No disk is lost, and a node that has finished could not confirm that a later one is new.
+    cluster.settings.lost_data = Some(LostData::Continue);
+
     match deployment
         .start(&cluster, &name)
         .await?

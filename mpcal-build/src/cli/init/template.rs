@@ -65,7 +65,7 @@ impl Template {
                 format!(include_str!("build.rs.txt"), self.model()),
             ),
             ("src/main.rs".to_owned(), main.to_owned()),
-            (".gitignore".to_owned(), "target\nstates\n".to_owned()),
+            (".gitignore".to_owned(), "target\nstates\ndata\n".to_owned()),
         ];
         if self == Self::Counter {
             files.push((

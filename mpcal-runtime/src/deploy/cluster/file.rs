@@ -424,7 +424,7 @@ pub(in crate::deploy) fn print(
     let mut constants = PrintedConstants(String::new());
     (model.constants)(Source::Printed(&mut constants), Some(&cluster.constants))?;
     let mut text = format!(
-        "# A cluster of `{}`. All nodes read the same file.\n\nlost_data = \"stop\"\n\n[constants]\n{}",
+        "# A cluster of `{}`. All nodes read the same file.\n\n[constants]\n{}",
         model.name, constants.0
     );
     text += &initial_table(choices);

@@ -17,7 +17,7 @@ use super::table::Table;
 use super::verdict::{Verdict, describe_loss};
 use super::volumes;
 use crate::base::encoding::{decode, encode};
-use crate::deploy::cluster::{LostData, NodeSpec};
+use crate::deploy::cluster::NodeSpec;
 use crate::deploy::node::NodeCore;
 use crate::host::{self, Admission, Boxed, Gate, PeerPosition, log_warning};
 use crate::resource::MailboxConfig;
@@ -29,7 +29,8 @@ const CALLBACK_LIMIT: Duration = Duration::from_secs(1);
 pub(in crate::deploy) struct Gatekeeper {
     /// The node's credentials, in which `has_log` is always `false`.
     pub(super) own: Credentials,
-    pub(super) policy: Option<LostData>,
+    /// `true` with `lost_data = "continue"`.
+    pub(super) tolerates_loss: bool,
     pub(super) config: MailboxConfig,
     directory: PathBuf,
     pub(super) core: Weak<NodeCore>,
@@ -64,6 +65,8 @@ pub(super) struct State {
     pub(super) is_log_late: bool,
     /// The error with which the node stops for a loss of its data.
     pub(super) failure: Option<String>,
+    /// The peers whose memories this run has been compared with, and has passed.
+    pub(super) consulted: BTreeSet<String>,
     /// The admitted run of each peer.
     pub(super) admitted: BTreeMap<String, (u64, Arc<PeerPosition>)>,
 }
@@ -90,7 +93,7 @@ impl Gatekeeper {
                 run: host::unique()?,
                 has_log: false,
             },
-            policy: settings.lost_data,
+            tolerates_loss: settings.tolerates_loss(),
             config: settings.mailboxes.clone(),
             directory: core.data().to_owned(),
             core: Arc::downgrade(core),
@@ -154,6 +157,10 @@ impl Gatekeeper {
             }
             changed.await;
         }
+    }
+
+    pub(super) fn has_consulted(&self, peer: &str) -> bool {
+        self.state.lock().consulted.contains(peer)
     }
 
     /// Returns the table, or fails if the node has ended or is not open yet.
@@ -264,8 +271,12 @@ impl Gatekeeper {
             }
         }
 
+        // A caller that may be a copy cannot vouch for this node either.
+        if is_addressed {
+            self.change_state(|state| _ = state.consulted.insert(peer.name.clone()));
+        }
+
         let sighting = theirs.log.as_ref().map(|log| Sighting {
-            has_loss: has_loss || their_verdict == Verdict::WarnUntilAccepted,
             is_addressed,
             ..log.clone()
         });
@@ -292,7 +303,10 @@ impl Gatekeeper {
             is_addressed,
         } = candidate;
         match sighting {
-            Some(sighting) => self.remember(&name, sighting)?,
+            Some(sighting) => {
+                self.remember(&name, sighting)?;
+                self.remember_processes(&name)?;
+            }
             None => self.remember_without_log(&name, run, is_addressed)?,
         }
         self.mark_admitted(&name, run, is_addressed);
@@ -300,14 +314,12 @@ impl Gatekeeper {
     }
 
     /// Describes the loss of the peer `name`, on which the nodes have reached `verdict`.
-    pub(super) fn describe_peer_loss(&self, name: &str, verdict: Verdict) -> String {
+    fn describe_peer_loss(&self, name: &str, verdict: Verdict) -> String {
         let own = &self.own.name;
         let consequence = match verdict {
             Verdict::Stop => format!("`{own}` refuses it until you follow the advice in its error"),
-            Verdict::WarnOnce => "it continues from its initial values".to_owned(),
-            Verdict::Intact | Verdict::WarnUntilAccepted => {
-                "it continues from its initial values, and its own warning has the remedy"
-                    .to_owned()
+            Verdict::Intact | Verdict::Continue => {
+                "it continues from its initial values".to_owned()
             }
         };
         format!("the node `{name}` has lost durable state that `{own}` knows of: {consequence}")
@@ -340,6 +352,65 @@ impl Gatekeeper {
             }
         }
         Ok(())
+    }
+
+    /// Stores that the peer `name`, which was just admitted with its log, has the durable state of its processes.
+    fn remember_processes(&self, name: &str) -> io::Result<()> {
+        let (Some(core), Some(peer)) = (self.core.upgrade(), self.peer(name)) else {
+            return Ok(());
+        };
+
+        let mut former_hosts = BTreeSet::new();
+        core.record().update(|facts| {
+            for id in &peer.processes {
+                if let Some(host) = facts.hosts.get_mut(id).filter(|host| *host != name) {
+                    former_hosts.insert(std::mem::replace(host, name.to_owned()));
+                }
+            }
+        });
+
+        // A node that has left the cluster misses the later steps of its processes, so its log becomes a former log.
+        let table = self.table()?;
+        let current = table.peer(name);
+        for host in former_hosts.iter().filter(|host| self.peer(host).is_none()) {
+            table.update_peer(host, |known| {
+                let mut successor = current.clone()?;
+                successor.inherit_logs(known?);
+                Some(successor)
+            });
+        }
+        Ok(())
+    }
+
+    /// Returns the sighting with which the run `theirs` of `peer` is to compare its log.
+    ///
+    /// If this node has never seen the peer with a log, that is the sighting of the node that last ran one of the peer's
+    /// processes. A process that has moved without its state thus counts as lost data.
+    pub(super) fn memory_of(
+        &self,
+        peer: &NodeSpec,
+        theirs: &Credentials,
+    ) -> io::Result<Option<Sighting>> {
+        let has_log = |sighting: &Sighting| sighting.log != NO_LOG;
+        let known = self.latest_sighting(&peer.name)?;
+        let is_first_log = theirs.has_log && !known.as_ref().is_some_and(has_log);
+        let Some(core) = self.core.upgrade().filter(|_| is_first_log) else {
+            return Ok(known);
+        };
+
+        let record = core.record();
+        let table = self.table()?;
+        for host in peer.processes.iter().filter_map(|id| record.host(id)) {
+            let sighting = if host == self.own.name {
+                table.own().map(|own| own.sighting(table.position()))
+            } else {
+                self.latest_sighting(&host)?
+            };
+            if sighting.as_ref().is_some_and(has_log) {
+                return Ok(sighting);
+            }
+        }
+        Ok(known)
     }
 
     /// Stores the address of the peer `name`, whose `run` has no log. Warns if it had one.
@@ -398,7 +469,7 @@ impl Gatekeeper {
     }
 
     /// Stores the last position that the peer `name` has reported, and returns its sighting.
-    pub(super) fn latest_sighting(&self, name: &str) -> io::Result<Option<Sighting>> {
+    fn latest_sighting(&self, name: &str) -> io::Result<Option<Sighting>> {
         let table = self.table()?;
         let admitted = self.state.lock().admitted.get(name).cloned();
         table.update_peer(name, |known| {
@@ -415,7 +486,7 @@ impl Gatekeeper {
     /// Stores the `evidence` of a loss of this node's data, and warns or stops as `verdict` says.
     fn record_loss(&self, verdict: Verdict, is_rollback: bool, evidence: String) -> io::Result<()> {
         let name = &self.own.name;
-        if verdict == Verdict::WarnOnce {
+        if verdict == Verdict::Continue {
             log_warning(&format!(
                 "the node `{name}` has lost its durable state, because {evidence}: it continues from its initial values"
             ));
@@ -425,17 +496,15 @@ impl Gatekeeper {
         let found = Loss {
             id: host::unique()?.max(1),
             is_rollback,
-            is_fatal: false,
+            is_fatal: true,
             evidence,
         };
-        let found_id = found.id;
 
-        // The first evidence keeps its id, which the operator may have read. A rollback outranks a tolerated wipe.
+        // The first evidence keeps its id, which the operator may have read. A rollback outranks a wipe.
         let stored = self.table()?.update(|records| {
             let own = records.own.as_mut()?;
             own.loss.take_if(|loss| is_rollback && !loss.is_rollback);
             let loss = own.loss.get_or_insert(found);
-            loss.is_fatal |= verdict == Verdict::Stop;
             Some(loss.clone())
         });
         let Some(loss) = stored else {
@@ -443,11 +512,7 @@ impl Gatekeeper {
         };
 
         let message = describe_loss(name, &self.directory, &loss);
-        if verdict == Verdict::Stop {
-            self.change_state(|state| state.failure = Some(message));
-        } else if loss.id == found_id {
-            log_warning(&message);
-        }
+        self.change_state(|state| state.failure = Some(message));
         Ok(())
     }
 
@@ -534,7 +599,9 @@ fn evidence(witness: &str, own: &Statement, memory: Option<&Sighting>) -> String
              writes to that one)"
         ),
         Finding::OldCopy => format!("`{witness}` has seen later records of its log"),
-        Finding::Intact | Finding::OtherLog => format!("`{witness}` knows it with another log"),
+        Finding::Intact | Finding::OtherLog => format!(
+            "`{witness}` knows it with another log, or has seen one of its processes on another node"
+        ),
     }
 }
 

@@ -13,7 +13,6 @@ use futures_util::future::{join, join_all};
 use super::gatekeeper::Gatekeeper;
 use super::lineage::{NO_LOG, Sighting};
 use super::{FIRST_RETRY, MAX_RETRY, enforce_failure, spawn, start_run, volumes, witnesses};
-use crate::deploy::cluster::LostData;
 use crate::deploy::error::{Error, Result};
 use crate::deploy::node::NodeCore;
 use crate::host;
@@ -127,7 +126,7 @@ impl Gatekeeper {
         let is_remembered = sighting.is_some_and(|sighting| sighting.log != NO_LOG);
         let is_due = |core: &Arc<NodeCore>| {
             let exists = || volumes::has_log(core.data(), &self.own.name);
-            is_remembered && (self.policy == Some(LostData::Stop) || exists())
+            is_remembered && (!self.tolerates_loss || exists())
         };
         if let Some(core) = self.core.upgrade().filter(is_due) {
             let opened = open_log(&core).inspect_err(|error| self.fail_late(error));

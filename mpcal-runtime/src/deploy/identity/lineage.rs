@@ -70,7 +70,7 @@ pub(super) struct Sighting {
     /// A position that the run had on disk.
     pub(super) position: u64,
     pub(super) accepted: Vec<u64>,
-    /// `true` if the node continues after a loss that the operator has yet to accept.
+    /// `true` if the node continues after a loss that the operator has yet to accept, as only release 0.1.5 does.
     pub(super) has_loss: bool,
     /// `true` if the node has been seen at the address that the observer has for it.
     pub(super) is_addressed: bool,

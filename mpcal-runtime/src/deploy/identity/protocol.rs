@@ -21,7 +21,7 @@ use tracing::Instrument;
 
 use super::gatekeeper::{Candidate, Gatekeeper};
 use super::lineage::{Finding, Sighting};
-use crate::deploy::cluster::{LostData, NodeSpec};
+use crate::deploy::cluster::NodeSpec;
 use crate::host::{self, Address, HandshakeStage};
 use crate::resource::Control;
 use crate::value::Value;
@@ -61,7 +61,7 @@ pub(super) struct Statement {
     /// The current state of the log, or `None` if the node has no log.
     pub(super) log: Option<Sighting>,
     pub(super) is_restored: bool,
-    /// `true` with `lost_data = "stop"`.
+    /// `true` with `lost_data = "stop"`. Release 0.1.5 sets neither this nor `continues` if its cluster file lacks the key.
     pub(super) stops: bool,
     /// `true` with `lost_data = "continue"`.
     pub(super) continues: bool,
@@ -175,7 +175,7 @@ impl Gatekeeper {
 
         self.prepare_log(sighting.as_ref()).await?;
         let own = self.statement(sighting.as_ref())?;
-        let memory = self.latest_sighting(&peer.name)?;
+        let memory = self.memory_of(peer, &theirs)?;
         control.send(&(memory, &own)).await?;
         let statement = control.receive().await?;
         Ok(Confirmation {
@@ -230,7 +230,7 @@ impl Gatekeeper {
             Ok(located) => located,
             Err(refusal) => return control.send(&Greeting::Err(refusal)).await,
         };
-        let greeting = (self.describe(), self.latest_sighting(&peer.name)?);
+        let greeting = (self.describe(), self.memory_of(&peer, &theirs)?);
         control.send(&Greeting::Ok(greeting)).await?;
 
         let (sighting, statement): (Option<Sighting>, Statement) = control.receive().await?;
@@ -292,8 +292,8 @@ impl Gatekeeper {
             is_accepted: compared.is_some_and(|(own, sighting)| own.supersedes(sighting)),
             log: lineage.as_ref().map(|own| own.sighting(table.position())),
             is_restored: lineage.is_some_and(|own| own.is_restored),
-            stops: self.policy == Some(LostData::Stop),
-            continues: self.policy == Some(LostData::Continue),
+            stops: !self.tolerates_loss,
+            continues: self.tolerates_loss,
             is_starting: !self.state.lock().is_confirmed,
         })
     }

@@ -10,9 +10,7 @@ use super::protocol::Statement;
 pub(super) enum Verdict {
     Intact,
     /// The node continues without its log, as `lost_data = "continue"` says.
-    WarnOnce,
-    /// The node continues without its log, because the cluster file has no `lost_data`.
-    WarnUntilAccepted,
+    Continue,
     Stop,
 }
 
@@ -42,8 +40,7 @@ impl Verdict {
             Finding::OldCopy | Finding::OtherLog if statement.is_accepted => Self::Intact,
             Finding::OldCopy => Self::Stop,
             Finding::OtherLog if first.stops || second.stops => Self::Stop,
-            Finding::OtherLog if first.continues && second.continues => Self::WarnOnce,
-            Finding::OtherLog => Self::WarnUntilAccepted,
+            Finding::OtherLog => Self::Continue,
         };
         Some([verdict(first), verdict(second)])
     }
@@ -58,7 +55,7 @@ pub(super) fn describe_loss(name: &str, directory: &Path, loss: &Loss) -> String
         "has lost its durable state"
     };
 
-    // A node that only warns has run on its new log, so its state is no longer empty.
+    // An earlier release may have run on the new log, whose state is then no longer empty.
     let remainder = if loss.is_fatal && !loss.is_rollback {
         "with an empty state"
     } else {

@@ -59,7 +59,7 @@ fn list_path(directory: &Path, node: &str) -> PathBuf {
     directory.join(format!("{node}{SUFFIX}"))
 }
 
-pub(super) fn has_log(directory: &Path, node: &str) -> bool {
+pub(in crate::deploy) fn has_log(directory: &Path, node: &str) -> bool {
     let log = directory.join(format!("{node}.wal"));
     host::disk().exists(&log).unwrap_or(false)
 }

@@ -8,6 +8,8 @@ use std::io;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use super::history::History;
 use crate::base::encoding::{decode, encode};
@@ -16,78 +18,80 @@ use crate::txn::cell::CellHeader;
 use crate::value::Value;
 use crate::wal::{ChangeEmitter, Entry, LoggedResource, ResourceContent, Wal};
 
-/// The name of the table in the log. No variable has this name.
-const NAME: &str = Wal::IDENTITIES;
-
 /// A durable table of the disk identity of each member.
-pub(in crate::deploy) struct Disks {
+pub(in crate::deploy) type Disks = MemberTable<u64>;
+
+/// A durable table with a value for each of the latest members.
+pub(in crate::deploy) struct MemberTable<T: Serialize> {
+    /// The name of the table in the log.
+    name: &'static str,
     header: Arc<CellHeader>,
     wal: Wal,
-    table: Mutex<History<u64>>,
+    table: Mutex<History<T>>,
 }
 
 impl Disks {
     pub(in crate::deploy) fn open(wal: &Wal) -> io::Result<Arc<Self>> {
-        let (disks, _) = wal.claim(NAME, |content| {
+        Self::open_named(wal, Wal::IDENTITIES)
+    }
+}
+
+impl<T: Clone + PartialEq + Serialize + DeserializeOwned + Send + 'static> MemberTable<T> {
+    pub(in crate::deploy) fn open_named(wal: &Wal, name: &'static str) -> io::Result<Arc<Self>> {
+        let (members, _) = wal.claim(name, |content| {
             let mut table = History::new();
             if let Some(content) = content {
-                let replayed = content.entries(|id, disk| {
-                    table.insert(id, decode(disk?)?);
+                let replayed = content.entries(|id, value| {
+                    table.insert(id, decode(value?)?);
                     Some(())
                 });
                 replayed.ok_or_else(|| {
                     io::Error::other(format!(
-                        "the log entry `{NAME}` does not hold disk identities"
+                        "the log entry `{name}` does not hold a table of members"
                     ))
                 })?;
             }
 
             Ok(Arc::new(Self {
+                name,
                 header: CellHeader::new(),
                 wal: wal.clone(),
                 table: Mutex::new(table),
             }))
         })?;
-        Ok(disks)
+        Ok(members)
     }
 
-    pub(in crate::deploy) fn get(&self, id: &Value) -> Option<u64> {
-        self.table.lock().get(id).copied()
+    pub(in crate::deploy) fn get(&self, id: &Value) -> Option<T> {
+        self.table.lock().get(id).cloned()
     }
 
-    /// Stores `disk` as the identity for `id`, unless that already has one.
-    pub(in crate::deploy) fn record(&self, id: &Value, disk: u64) {
-        self.store_if(id, disk, |known| known.is_none());
+    /// Stores `value` for `id`, unless that already has one.
+    pub(in crate::deploy) fn record(&self, id: &Value, value: T) {
+        self.store_if(id, value, |known, _| known.is_none());
     }
 
-    /// Stores `disk` as the identity for `id`, and returns the previous one.
-    pub(in crate::deploy) fn replace(&self, id: &Value, disk: u64) -> Option<u64> {
-        self.store_if(id, disk, |known| known != Some(disk))
+    /// Stores `value` for `id`.
+    pub(in crate::deploy) fn replace(&self, id: &Value, value: T) {
+        self.store_if(id, value, |known, value| known != Some(value));
     }
 
-    /// Stores `disk` if `is_due` holds for the previous identity, and returns that.
-    fn store_if(
-        &self,
-        id: &Value,
-        disk: u64,
-        is_due: impl FnOnce(Option<u64>) -> bool,
-    ) -> Option<u64> {
+    /// Stores `value` if `is_due` holds for the previous value and that one.
+    fn store_if(&self, id: &Value, value: T, is_due: impl FnOnce(Option<&T>, &T) -> bool) {
         let _guard = self.header.outside_change();
         let mut table = self.table.lock();
-        let known = table.get(id).copied();
-        if !is_due(known) {
-            return known;
+        if !is_due(table.get(id), &value) {
+            return;
         }
 
         // The log needs a whole value before any delta.
         let is_first = table.iter().next().is_none();
-        table.insert(id.clone(), disk);
+        let mut entry = Entry::entries(&self.name.into(), is_first);
+        entry.add(id, Some(&encode(&value)));
+        table.insert(id.clone(), value);
 
-        let mut entry = Entry::entries(&NAME.into(), is_first);
-        entry.add(id, Some(&encode(&disk)));
         let position = self.wal.append(&[entry]);
         self.header.add_dependency(&self.wal, position);
-        known
     }
 
     /// Waits until the table is on disk. Fails if the log does.
@@ -99,17 +103,19 @@ impl Disks {
             error = self.wal.failure() => Err(error.into()),
         }
     }
+}
 
+impl<T: Serialize> MemberTable<T> {
     fn snapshot(&self) -> Entry {
-        let mut entry = Entry::entries(&NAME.into(), true);
-        for (id, disk) in self.table.lock().iter() {
-            entry.add(id, Some(&encode(disk)));
+        let mut entry = Entry::entries(&self.name.into(), true);
+        for (id, value) in self.table.lock().iter() {
+            entry.add(id, Some(&encode(value)));
         }
         entry
     }
 }
 
-impl LoggedResource for Disks {
+impl<T: Serialize + Send + 'static> LoggedResource for MemberTable<T> {
     fn commit_lock(&self) -> &Mutex<()> {
         &self.header.commit_lock
     }
@@ -119,9 +125,9 @@ impl LoggedResource for Disks {
     }
 }
 
-impl Drop for Disks {
+impl<T: Serialize> Drop for MemberTable<T> {
     fn drop(&mut self) {
         self.wal
-            .release(NAME, || Some(ResourceContent::whole(&self.snapshot())));
+            .release(self.name, || Some(ResourceContent::whole(&self.snapshot())));
     }
 }

@@ -18,6 +18,8 @@ use super::protocol::{Continuity, Entry, Request, Response, Roster};
 use super::{CHANNEL, Directory};
 use crate::deploy::cluster::NodeSpec;
 use crate::deploy::error::{Error, Result};
+use crate::deploy::identity::{MemberLog, needs_confirmation, report_wait};
+use crate::deploy::node::NodeCore;
 use crate::host::{self, Boxed, Warnings};
 use crate::resource::{Control, MailboxConfig};
 
@@ -38,25 +40,41 @@ struct Refusal {
     is_final: bool,
 }
 
+impl Refusal {
+    fn of_old_copy() -> Self {
+        Self {
+            reason: "it has seen later records of the member's log, so that is an old copy: restore the latest data \
+                     directory, or choose a new id"
+                .to_owned(),
+            is_final: true,
+        }
+    }
+}
+
 struct Registration {
     entry: Arc<Entry>,
     disks: Option<Arc<Disks>>,
+    log: Option<MemberLog>,
     /// The fixed nodes that have admitted this node since it started.
     admitted_by: Mutex<BTreeSet<String>>,
     config: MailboxConfig,
     directory: Arc<Directory>,
     /// The roster of each connected fixed node, by its name.
     rosters: Mutex<BTreeMap<String, Roster>>,
-    /// The fixed nodes that have neither admitted this node nor been unreachable.
+    /// `true` if the node's log is new. A fixed node that is unreachable may remember another.
+    needs_all_nodes: bool,
+    /// The fixed nodes that the start of this node still waits for.
     undecided: watch::Sender<BTreeSet<String>>,
     warnings: Warnings,
 }
 
-/// Waits until each fixed node has admitted `entry` or is unreachable. Returns the task that keeps it registered.
+/// Waits until each fixed node has admitted `entry`, or is unreachable while the log of `core` is not new. Returns the
+/// task that keeps the entry registered.
 pub(super) async fn register(
+    core: &NodeCore,
     entry: Entry,
     disks: Option<Arc<Disks>>,
-    config: MailboxConfig,
+    log: Option<MemberLog>,
     directory: Arc<Directory>,
 ) -> Result<Boxed<Result<()>>> {
     let fixed = directory.fixed_nodes.borrow().clone();
@@ -66,24 +84,30 @@ pub(super) async fn register(
         ));
     }
 
-    let (undecided, mut decisions) =
-        watch::channel(fixed.into_iter().map(|node| node.name).collect());
+    let names: BTreeSet<_> = fixed.into_iter().map(|node| node.name).collect();
+    let (undecided, mut decisions) = watch::channel(names);
+    let needs_all_nodes = needs_confirmation(core);
     let registration = Registration {
         entry: Arc::new(entry),
         disks,
+        log,
         admitted_by: Mutex::default(),
-        config,
+        config: core.cluster.settings.mailboxes.clone(),
         directory,
         rosters: Mutex::default(),
+        needs_all_nodes,
         undecided,
         warnings: Warnings::default(),
     };
 
+    let awaited = decisions.clone();
+    let describe = || (Vec::from_iter(awaited.borrow().iter().cloned()), None);
     let mut task: Boxed<_> = Box::pin(registration.run());
     tokio::select! {
         biased;
         Err(refusal) = &mut task => return Err(refusal),
         _ = decisions.wait_for(BTreeSet::is_empty) => {}
+        error = report_wait(core, None, describe), if needs_all_nodes => return Err(error),
     }
     Ok(task)
 }
@@ -124,7 +148,9 @@ impl Registration {
                 }
                 Err(error) => {
                     refused_since = None;
-                    self.undecided.send_if_modified(|all| all.remove(name));
+                    if !self.needs_all_nodes {
+                        self.undecided.send_if_modified(|all| all.remove(name));
+                    }
                     self.warnings
                         .warn_unless_down("registration", &node.address, true, &error);
                 }
@@ -142,6 +168,27 @@ impl Registration {
     /// Registers with `node`, and follows its roster until the connection breaks or `node` refuses.
     async fn connect(&self, node: &NodeSpec) -> io::Result<Refusal> {
         let mut control = Control::connect(&node.address.channel(CHANNEL), &self.config).await?;
+        let Some(log) = &self.log else {
+            return self.follow(node, &mut control).await;
+        };
+        if log.is_old_copy(&node.address).await {
+            return Ok(Refusal::of_old_copy());
+        }
+
+        // A fixed node that stored a run which another then refused would accuse the member's latest log.
+        let reports = async {
+            let mut decisions = self.undecided.subscribe();
+            drop(decisions.wait_for(BTreeSet::is_empty).await);
+            log.keep_reporting(&node.address).await;
+        };
+        tokio::select! {
+            biased;
+            ended = self.follow(node, &mut control) => ended,
+            () = reports => Ok(Refusal::of_old_copy()),
+        }
+    }
+
+    async fn follow(&self, node: &NodeSpec, control: &mut Control) -> io::Result<Refusal> {
         control.send(&self.request(&node.name)).await?;
 
         let (reason, is_final) = loop {

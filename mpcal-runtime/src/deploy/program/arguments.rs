@@ -10,12 +10,13 @@ use lexopt::Arg::{Long, Short};
 use lexopt::Parser;
 
 use super::options::{Join, NodeOptions, Remedies};
+use crate::deploy::cluster::Settings;
 use crate::deploy::error::{Error, Result};
 use crate::value::Value;
 
 pub(super) const USAGE: &str = "\
 Usage:
-  PROGRAM [--data DIR]                               Run all nodes in this process
+  PROGRAM [--data DIR | --temporary]                 Run all nodes in this process
   PROGRAM --print-cluster [--base-port PORT]         Print a cluster file for this machine
   PROGRAM --cluster FILE [--node NAME] [--data DIR]  Run one node of a cluster
   PROGRAM --join ADDRESS --id ID [--data DIR]        Run a new member of an open set
@@ -25,18 +26,21 @@ Usage:
   PROGRAM --cluster FILE --restore DIR               Create the nodes' data from a backup
 
 Options:
-  --node NAME        The node to run [default: $MPCAL_NODE, or the host name], or to restore [default: all]
-  --data DIR         The directory of the logs [default: as in FILE, `data` for --join, or else a temporary one]
-  --base-port PORT   The port of the first node [default: 7000]
-  --metrics ADDRESS  Serve metrics, probes and the status over HTTP [default: as in FILE]
-  --set-aside IDS    Move the durable messages with these comma-separated ids to files
-  --accept-loss IDS  Continue without the lost data to which a node's error gives this id
-  -h, --help         Print this help
+  --node NAME          The node to run [default: $MPCAL_NODE, or the host name], or to restore [default: all]
+  --data DIR           The directory of the logs [default: as in FILE, or else `data`]
+  --temporary          Keep the logs of all nodes in a temporary directory, and delete them at the end
+  --base-port PORT     The port of the first node [default: 7000]
+  --metrics ADDRESS    Serve metrics, probes and the status over HTTP [default: as in FILE]
+  --new                Start a node that has never run, without waiting for its peers to confirm that
+  --set-aside IDS      Move the durable messages with these comma-separated ids to files
+  --accept-loss IDS    Continue without the lost data to which a node's error gives this id
+  --accept-change IDS  Continue with the other constants or processes to which a node's error gives this id
+  -h, --help           Print this help
 
 Options of --join:
-  --cluster FILE     A cluster file with the secret or TLS; it needs no nodes
-  --address ADDRESS  The address at which peers reach the member [default: a free port]
-  --process NAME     The member's process declaration, if the model has several open sets
+  --cluster FILE       A cluster file with the secret or TLS; it needs no nodes
+  --address ADDRESS    The address at which peers reach the member [default: a free port]
+  --process NAME       The member's process declaration, if the model has several open sets
 ";
 
 const BASE_PORT: u16 = 7000;
@@ -54,6 +58,7 @@ const COMMAND_FLAGS: [&str; 5] = [
 pub(super) enum Command {
     Help,
     All {
+        /// The directory of the logs, or `None` for a temporary one.
         data: Option<PathBuf>,
         remedies: Remedies,
     },
@@ -133,13 +138,13 @@ impl Flags {
         while let Some(argument) = parser.next()? {
             let (name, value) = match argument {
                 Short('h') | Long("help") => return Ok(None),
-                Long(name @ ("print-cluster" | "status" | "variables")) => {
+                Long(name @ ("print-cluster" | "status" | "variables" | "new" | "temporary")) => {
                     (name.to_owned(), OsString::new())
                 }
                 Long(
                     name @ ("cluster" | "node" | "data" | "base-port" | "set-aside" | "accept-loss"
                     | "join" | "id" | "process" | "address" | "backup" | "verify-backup"
-                    | "restore" | "metrics"),
+                    | "restore" | "metrics" | "accept-change"),
                 ) => {
                     let name = name.to_owned();
                     match parser.value() {
@@ -200,6 +205,12 @@ impl Flags {
             self.reject_rest("with `--restore`")?;
             return Ok(Command::Restore(restore));
         }
+
+        let mut remedies = Remedies {
+            accept_change: ids(self.take("accept-change"), "the id of a change")?,
+            is_new: self.take("new").is_some(),
+            ..Remedies::default()
+        };
         if let Some(contact) = self.take_parsed("join")? {
             let id = self.take_text("id").ok_or("`--join` needs `--id`")?;
             let join = Join {
@@ -213,17 +224,23 @@ impl Flags {
                 join: Some(join),
                 data,
                 metrics: self.take_parsed("metrics")?,
+                remedies,
                 ..NodeOptions::default()
             };
             self.reject_rest("with `--join`")?;
             return Ok(Command::Node(Box::new(options)));
         }
 
-        let remedies = Remedies {
-            set_aside: ids(self.take("set-aside"), "a message id")?,
-            accept_loss: ids(self.take("accept-loss"), "the id of a loss")?,
-        };
+        remedies.set_aside = ids(self.take("set-aside"), "a message id")?;
+        remedies.accept_loss = ids(self.take("accept-loss"), "the id of a loss")?;
         let Some(cluster) = self.take("cluster").map(PathBuf::from) else {
+            let data = match (data, self.take("temporary")) {
+                (Some(_), Some(_)) => {
+                    return Err("`--temporary` cannot be used with `--data`".into());
+                }
+                (None, Some(_)) => None,
+                (data, None) => data.or_else(|| Some(Settings::default().data)),
+            };
             self.reject_rest("on its own")?;
             return Ok(Command::All { data, remedies });
         };
@@ -302,6 +319,13 @@ mod tests {
         assert_eq!(
             parse(""),
             Ok(Command::All {
+                data: Some("data".into()),
+                remedies: Remedies::default()
+            })
+        );
+        assert_eq!(
+            parse("--temporary"),
+            Ok(Command::All {
                 data: None,
                 remedies: Remedies::default()
             })
@@ -348,6 +372,10 @@ mod tests {
             (
                 "--print-cluster --base-port 70000",
                 "\"70000\" is not a port from 1 to 65535",
+            ),
+            (
+                "--data d --temporary",
+                "`--temporary` cannot be used with `--data`",
             ),
             ("--data=", "`--data` needs a value"),
             ("--nod a", "invalid option '--nod'"),

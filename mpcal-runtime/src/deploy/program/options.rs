@@ -40,17 +40,24 @@ pub(super) struct Join {
     pub(super) address: Option<Address>,
 }
 
-/// The flags with which an operator lets a failed node continue.
+/// The flags with which an operator lets a failed or waiting node continue.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Remedies {
     pub(super) set_aside: Vec<String>,
     pub(super) accept_loss: Vec<String>,
+    pub(super) accept_change: Vec<String>,
+    pub(super) is_new: bool,
 }
 
 impl Remedies {
     pub(super) fn apply(&self, cluster: &mut AnyCluster) {
         cluster.settings.set_aside.clone_from(&self.set_aside);
         cluster.settings.accept_loss.clone_from(&self.accept_loss);
+        cluster
+            .settings
+            .accept_change
+            .clone_from(&self.accept_change);
+        cluster.settings.is_new = self.is_new;
     }
 }
 
@@ -131,6 +138,19 @@ impl NodeOptions {
     /// [Accepts the loss](crate::deploy::Settings::accept_loss) of data to which a node's error has given `id`.
     pub fn accept_loss(mut self, id: &str) -> Self {
         self.remedies.accept_loss.push(id.to_ascii_lowercase());
+        self
+    }
+
+    /// [Accepts the change](crate::deploy::Settings::accept_change) of constants or processes to which a node's error has
+    /// given `id`.
+    pub fn accept_change(mut self, id: &str) -> Self {
+        self.remedies.accept_change.push(id.to_ascii_lowercase());
+        self
+    }
+
+    /// Declares that the node [has never run](crate::deploy::Settings::is_new), as `--new` does.
+    pub fn new_node(mut self) -> Self {
+        self.remedies.is_new = true;
         self
     }
 

@@ -59,7 +59,7 @@ fn changed_settings(old: &Settings, new: &Settings) -> Vec<&'static str> {
             old.expose_variables == new.expose_variables,
         ),
         ("discard", old.discard == new.discard),
-        ("lost_data", old.lost_data == new.lost_data),
+        ("lost_data", old.tolerates_loss() == new.tolerates_loss()),
         ("shards", old.shards == new.shards),
         ("max_members", old.max_members == new.max_members),
         (

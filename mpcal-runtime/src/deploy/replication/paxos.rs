@@ -180,7 +180,7 @@ impl NodeCore {
         let is_stored =
             |(core, target): &(Arc<Self>, Target)| stored.contains(&core.stored_set_name(target));
         if candidates.iter().any(is_stored) {
-            identity::establish(self).await?;
+            identity::establish(self, limit).await?;
         }
 
         // All sets must vote before the node waits for any, because a peer may be waiting for another of them.

@@ -121,6 +121,7 @@ impl Usage {
 
     fn survey_client(&self, plan: &mut Plan, has_open_count: bool) {
         self.configurable(plan, REQUEST_SETTINGS);
+        self.survey_state(plan, has_open_count);
         plan.durable
             .extend(has_open_count.then(|| self.own_pattern()));
     }

@@ -71,6 +71,7 @@ impl Usage {
 
     fn survey_link(&self, plan: &mut Plan, delivery: Delivery) {
         let channel = self.target.channel();
+        self.survey_state(plan, delivery == Delivery::Durable);
         plan.durable
             .extend((delivery == Delivery::Durable).then(|| channel.to_owned()));
         let inboxes = self
@@ -89,7 +90,8 @@ impl Usage {
         keys.dedup();
     }
 
-    fn survey_sender(&self, plan: &mut Plan) {
+    fn survey_sender(&self, plan: &mut Plan, delivery: Delivery) {
+        self.survey_state(plan, delivery == Delivery::Durable);
         plan.links.entry(self.target.channel()).or_default();
         self.join_link(plan, Vec::new());
     }
@@ -235,7 +237,8 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     /// Binds a write to several receivers of a link.
     pub fn broadcast<K: Data, M: Data>(mut self, delivery: Delivery) -> Result<Erased<I, R, W>> {
         self.usage.target.is_joint = true;
-        self.bind(Usage::survey_sender, |usage, start| {
+        let survey = |usage: &Usage, plan: &mut Plan| usage.survey_sender(plan, delivery);
+        self.bind(survey, |usage, start| {
             Ok(adapt(Each(usage.open_link::<K, M>(start, delivery, None)?)))
         })
     }
@@ -243,7 +246,8 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     /// Binds a write of several messages to one receiver of a link.
     pub fn batch<K: Data, M: Data>(mut self, delivery: Delivery) -> Result<Erased<I, R, W>> {
         self.usage.target.is_joint = true;
-        self.bind(Usage::survey_sender, |usage, start| {
+        let survey = |usage: &Usage, plan: &mut Plan| usage.survey_sender(plan, delivery);
+        self.bind(survey, |usage, start| {
             let link = usage.open_link::<K, M>(start, delivery, None)?;
             Ok(adapt(BatchSender::<LinkEnd<K, M>>::new(link.mailboxes)))
         })

@@ -169,6 +169,7 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         }
         let survey = |usage: &Usage, plan: &mut Plan| {
             usage.configurable(plan, &["timeout", "concurrency"]);
+            usage.survey_state(plan, is_durable);
             plan.durable
                 .extend((is_durable && factory.is_some()).then(|| usage.own_pattern()));
             if factory.is_none() {

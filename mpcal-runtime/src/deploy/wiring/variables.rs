@@ -183,6 +183,7 @@ impl Usage {
     /// Records that the process uses a plain variable. `is_whole` is `true` if it needs the variable in one cell.
     fn claim_plain(&self, plan: &mut Plan, is_whole: bool, is_durable: bool) {
         self.claim(plan);
+        self.survey_state(plan, is_durable);
         plan.undivided
             .extend(self.target.variable.filter(|_| is_whole));
         plan.durable_variables

@@ -109,7 +109,7 @@ mod program {
     use tokio::process::Command;
 
     use crate::network::tls::Authority;
-    use crate::program::{PROGRAM, Program, http, line_with};
+    use crate::program::{PROGRAM, Program, http, line_with, new_flag};
     use crate::wiring::locks;
 
     #[tokio::test]
@@ -131,7 +131,7 @@ mod program {
 
     #[tokio::test]
     async fn all_nodes_run_in_one_process_with_a_console() -> Result<()> {
-        let mut program = Program::start(&mut Command::new(PROGRAM)).await?;
+        let mut program = Program::start(Command::new(PROGRAM).arg("--temporary")).await?;
         assert_eq!(program.ask("2 \"acquire\"").await?, "2 \"granted\"");
         assert_eq!(program.ask("\"release\"").await?, "1 \"refused\"");
         program.send("7").await?;
@@ -142,6 +142,21 @@ mod program {
         .await?;
         program.signal("INT")?;
         assert!(program.child.wait().await?.success());
+        Ok(())
+    }
+
+    #[tokio::test]
+    async fn a_program_without_arguments_keeps_its_state() -> Result<()> {
+        let directory = tempfile::tempdir()?;
+        for (request, reply) in [("acquire", "granted"), ("release", "released")] {
+            let mut program = Program::start(Command::new(PROGRAM).current_dir(&directory)).await?;
+            let answer = program.ask(&format!("1 {request:?}")).await?;
+            assert_eq!(answer, format!("1 {reply:?}"));
+
+            program.signal("INT")?;
+            assert!(program.child.wait().await?.success());
+        }
+        assert!(directory.path().join("data/server.wal").exists());
         Ok(())
     }
 
@@ -222,6 +237,7 @@ mod program {
                     .arg("--cluster")
                     .arg(&file)
                     .args(["--node", name])
+                    .args(new_flag(&file, name))
                     .envs(environment),
             )
             .await

@@ -8,22 +8,21 @@ use anyhow::{Context, Result, ensure};
 use mpcal_check::simulation::{self, Faults, Simulation};
 use mpcal_runtime::MappingMacro;
 use mpcal_runtime::conformance::commit;
-use mpcal_runtime::deploy::{Cluster, RunningCluster, RunningNode};
-use mpcal_runtime::host::sleep;
-use mpcal_runtime::resource::{Durable, Replicated};
+use mpcal_runtime::deploy::{Cluster, LostData, RunningCluster, RunningNode};
+use mpcal_runtime::host::{sleep, timeout};
+use mpcal_runtime::resource::Replicated;
 use mpcal_runtime::value::Value;
-use mpcal_runtime::wal::{Wal, WalConfig};
 
 use self::tills::{Constants, Deployment, TillHandle};
 use crate::warnings::Warnings;
 
 pub(crate) mod tills {
-    include!(concat!(env!("OUT_DIR"), "/tills_next.rs"));
+    mpcal_runtime::include_model!("tills");
 }
 
-/// The same model in edition 1.
-pub(crate) mod old {
-    mpcal_runtime::include_model!("tills");
+/// An earlier version, whose total is not durable.
+mod old {
+    mpcal_runtime::include_model!("tills_in_memory");
 }
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -35,7 +34,7 @@ pub(crate) fn deployment() -> Deployment {
     tills::deployment().bind_total(|till| till.replicated(0_i64))
 }
 
-/// Starts all nodes in edition 1, and sets the total to 20 in memory. The first node has the directory `first_data`.
+/// Starts all nodes of the earlier version, and sets the total to 20 in memory. The first node has the directory `first_data`.
 async fn start_old_at_twenty(first_data: &str) -> Result<RunningCluster<old::Constants>> {
     let deployment = old::deployment().bind_total(|till| {
         let total = till.replicated(0_i64)?;
@@ -44,6 +43,7 @@ async fn start_old_at_twenty(first_data: &str) -> Result<RunningCluster<old::Con
     });
     let mut cluster = deployment.loopback(7000)?;
     cluster.nodes[0].data = Some(first_data.into());
+    cluster.settings.lost_data = Some(LostData::Continue);
     cluster.settings.discard.push("replicated(till)".to_owned());
 
     let running = deployment.start_all(&cluster).await?;
@@ -78,7 +78,7 @@ async fn set_to_twenty(mut total: Replicated<Value, i64>) {
         .unwrap();
 }
 
-/// Starts the stopped node `id` beside peers of edition 1.
+/// Starts the stopped node `id` beside peers of the earlier version.
 async fn upgrade(
     deployment: &Deployment,
     cluster: &Cluster<Constants>,
@@ -273,8 +273,8 @@ fn a_set_in_memory_becomes_stored_in_a_rolling_upgrade() {
 }
 
 #[test]
-fn a_copy_from_before_a_rollback_is_reported_and_can_be_abandoned() {
-    let warnings = warnings_of(async {
+fn a_copy_from_before_a_rollback_stops_its_node_until_it_is_abandoned() {
+    warnings_of(async {
         // The stored version has the higher number, so no peer sends its own unasked.
         let mut cluster = deployment().loopback(7000)?;
         for price in 1..=3 {
@@ -289,7 +289,12 @@ fn a_copy_from_before_a_rollback_is_reported_and_can_be_abandoned() {
         let error = refused.err().context("the node starts")?.to_string();
         let (_, advice) = error.split_once("--accept-loss ").context("no advice")?;
         cluster.settings.accept_loss.push(advice[..16].to_owned());
-        drop(upgrade(&deployment(), &cluster, 1).await?);
+        let outdated = async {
+            let mut node = upgrade(&deployment(), &cluster, 1).await?;
+            anyhow::Ok(timeout(SECOND, node.join()).await??)
+        };
+        let error = outdated.await.unwrap_err().to_string();
+        assert!(error.contains("stored copy is outdated"), "{error}");
 
         let abandoning = discarding(&cluster, "replicated(till)");
         let mut upgraded = vec![upgrade(&reset(deployment()), &abandoning, 1).await?];
@@ -303,54 +308,19 @@ fn a_copy_from_before_a_rollback_is_reported_and_can_be_abandoned() {
         assert_eq!(sell(&reset(deployment()), &cluster, 0).await?, 20);
         Ok(())
     });
-    assert_eq!(
-        warnings.matches("stored copy is outdated").count(),
-        1,
-        "{warnings}"
-    );
 }
 
 #[test]
-fn edition_1_refuses_a_stored_group_even_if_it_stores_nothing_else() {
-    mod kitty {
-        mpcal_runtime::include_model!("kitty");
-    }
-
+fn a_stored_group_is_refused_if_its_variables_are_no_longer_durable() {
     warnings_of(async {
-        mpcal_runtime::host::disk().create_directory("data".as_ref())?;
-        let wal = Wal::open("data/payer-1.wal", &WalConfig::default())?;
-        let mut group = Durable::new(&wal, "replicated(payer)[1]", 0_i64)?;
-        commit(|section| group.write(section, &(), 5))
-            .await
-            .unwrap();
-        wal.close().await?;
+        sell(&deployment(), &deployment().loopback(7000)?, 2).await?;
 
-        let deployment = kitty::deployment().bind_sum(|payer| payer.replicated(0_i64));
-        let started = deployment.start_all(&deployment.loopback(7000)?).await;
-        let error = started.err().unwrap().to_string();
-        assert!(error.contains("`replicated(payer)[1]`"), "{error}");
+        let volatile = old::deployment().bind_total(|till| till.replicated(0_i64));
+        let started = volatile.start_all(&volatile.loopback(7000)?).await;
+        let error = started.err().context("the nodes start")?.to_string();
+        assert!(error.contains("uses: `replicated(till)["), "{error}");
         Ok(())
     });
-}
-
-#[test]
-fn edition_1_keeps_the_variable_in_memory_and_warns() {
-    let mixed = old::deployment()
-        .bind_total(|till| till.replicated(0_i64))
-        .bind_limit(|till| till.replicated(9_i64));
-    let warnings = warnings_of(async {
-        start_old_at_twenty("data").await?.shut_down().await?;
-        sleep(SECOND).await;
-
-        let running = mixed.start_all(&mixed.loopback(7000)?.data("data")).await?;
-        let orders = running.process::<old::TillHandle>(1)?.orders()?;
-        assert_eq!(orders.call(0, 60 * SECOND).await?.total, 0);
-        Ok(())
-    });
-    assert!(
-        warnings.contains("loses `total` despite `@durable`"),
-        "{warnings}"
-    );
 }
 
 #[test]
@@ -390,7 +360,7 @@ fn a_variable_that_another_group_stores_is_refused() {
 #[test]
 fn a_group_that_has_shrunk_can_be_reset() {
     let alone = deployment().constants(Constants { till_count: 1 });
-    let warnings = warnings_of(async {
+    warnings_of(async {
         let three = deployment().loopback(7000)?;
         let running = exposed().start_all(&three).await?;
         set_to_twenty(running.process::<TillHandle>(1)?.handle("total")?).await;
@@ -399,8 +369,13 @@ fn a_group_that_has_shrunk_can_be_reset() {
 
         let mut one = alone.loopback(7000)?;
         one.nodes[0].name = "till-1".to_owned();
-        assert!(sell(&alone, &one, 0).await.is_err());
+        let error = sell(&alone, &one, 0).await.unwrap_err().to_string();
+        let (_, advice) = error.split_once("--accept-change ").context("no advice")?;
+        one.settings.accept_change.push(advice[..16].to_owned());
         sleep(SECOND).await;
+
+        let call = r#"`.stored_as("replicated(till)[_]", "NEW_NAME[_]")` and `discard = ["replicated(till)"]`"#;
+        assert_refused(&alone, &one, call).await;
 
         let one = discarding(&one, "replicated(till)");
         for expected in [1, 2] {
@@ -409,8 +384,6 @@ fn a_group_that_has_shrunk_can_be_reset() {
         assert_refused(&alone, &one, "uses: `fresh[1]`").await;
         Ok(())
     });
-    let call = r#"`.stored_as("replicated(till)[_]", "NEW_NAME[_]")` and `discard = ["replicated(till)"]`"#;
-    assert!(warnings.contains(call), "{warnings}");
 }
 
 #[tokio::test]
@@ -441,6 +414,7 @@ async fn hooks_run_before_the_log_is_opened() -> Result<()> {
 fn the_loss_of_most_copies_is_reported() {
     let warnings = warnings_of(async {
         let mut cluster = deployment().loopback(7000)?;
+        cluster.settings.lost_data = Some(LostData::Continue);
         sell(&deployment(), &cluster, 2).await?;
         for node in &mut cluster.nodes[1..] {
             node.data = Some("empty".into());

@@ -24,7 +24,7 @@ pub(crate) mod depot {
 }
 
 #[test]
-fn an_undelivered_reliable_message_fails_the_exit_in_edition_2() {
+fn an_undelivered_reliable_message_fails_the_exit() {
     warnings_of(async {
         let deployment = depot::deployment();
         let cluster = deployment.loopback(7000)?;
@@ -43,7 +43,7 @@ fn an_undelivered_reliable_message_fails_the_exit_in_edition_2() {
 }
 
 #[test]
-fn every_sender_gets_a_connection_in_edition_2() {
+fn every_sender_gets_a_connection() {
     let warnings = warnings_of(async {
         let deployment = depot::deployment().constants(depot::Constants { sender_count: 257 });
         let cluster = deployment.loopback(7000)?.colocate("senders", 3..260);

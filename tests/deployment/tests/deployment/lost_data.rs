@@ -1,4 +1,4 @@
-//! The losses that [the operator](crate::operator) does not cause: those without `lost_data = "stop"`, those that only
+//! The losses that [the operator](crate::operator) does not cause: those with `lost_data = "continue"`, those that only
 //! some peers can see, those in shared directories, and those of a log that only a service opens.
 
 use std::path::Path;
@@ -47,39 +47,12 @@ async fn restart(site: &mut Site, nodes: &[usize]) -> Result<String> {
 }
 
 #[test]
-fn without_the_key_all_nodes_warn_until_the_loss_is_accepted() {
+fn the_stricter_cluster_file_decides() {
     warnings_of(async {
         let mut site = site("").await?;
         site.volumes[2] = site.empty_volume();
 
-        let mut warnings = String::new();
-        for _ in 0..2 {
-            warnings = restart(&mut site, &[2]).await?;
-            assert_eq!(warnings.matches("`n3` has lost").count(), 3, "{warnings}");
-        }
-        site.ask(2, 2).await?;
-
-        // A peer remembers the loss while the node is down.
-        site.kill(2).await;
-        let of_peer = restart(&mut site, &[0]).await?;
-        assert_eq!(of_peer.matches("`n3` has lost").count(), 1, "{of_peer}");
-
-        site.accept_loss(2, &warnings).await?;
-        sleep(SECOND).await;
-        assert_eq!(restart(&mut site, &NODES).await?, "");
-        assert_eq!(site.ask(0, 0).await?, Notes::from([1, 2]));
-        Ok(())
-    });
-}
-
-#[test]
-fn a_tolerated_loss_stops_the_node_once_the_key_says_so() {
-    warnings_of(async {
-        let mut site = site("").await?;
-        site.volumes[2] = site.empty_volume();
-        restart(&mut site, &[2]).await?;
-
-        site.settings = "lost_data = 'stop'".to_owned();
+        site.settings = "lost_data = 'continue'".to_owned();
         let error = restart(&mut site, &[2]).await.unwrap_err().to_string();
         assert!(error.contains("knows it with another log"), "{error}");
         Ok(())
@@ -136,7 +109,7 @@ fn the_id_of_one_loss_accepts_no_other() {
 #[test]
 fn a_node_can_be_reset_in_a_directory_that_it_shares() {
     warnings_of(async {
-        let mut site = Site::new(Path::new("site"), "");
+        let mut site = Site::new(Path::new("site"), "lost_data = 'continue'");
         let shared = site.empty_volume();
         site.volumes.fill(shared.clone());
         site.start_rest().await?;
@@ -198,7 +171,8 @@ fn a_peer_that_cannot_see_the_loss_takes_nothing_from_the_refused_volume() {
     }
 }
 
-/// Two nodes of a model of edition 1 without durable state. A service on each counts the node's starts in the log.
+/// Two nodes of a model without durable state. A service on each counts the node's starts in the log, which it opens
+/// late unless the log exists.
 struct StartCounters {
     cluster: Cluster<overdue::Constants>,
     /// The count that the service of the last started node has stored, or 0 if the service has not run.
@@ -228,10 +202,15 @@ impl StartCounters {
         let count = self.count.clone();
         let deployment = overdue::deployment().serve(move |node| {
             let count = count.clone();
+            let log = node.data().join(format!("{}.wal", node.name()));
+            let open = move || {
+                let wal = node.wal()?;
+                anyhow::Ok((Durable::new(&wal, "starts", 0_i64)?, wal))
+            };
+            let opened = host::disk().exists(&log).unwrap().then(&open);
             async move {
                 count.store(-1, Ordering::Relaxed);
-                let wal = node.wal()?;
-                let mut starts = Durable::new(&wal, "starts", 0_i64)?;
+                let (mut starts, wal) = opened.unwrap_or_else(open)?;
                 let next = starts.load() + 1;
                 commit(|section| starts.write(section, &(), next))
                     .await
@@ -270,7 +249,7 @@ impl StartCounters {
 #[test]
 fn a_wiped_node_stops_although_only_a_service_opens_its_log() {
     warnings_of(async {
-        let mut nodes = StartCounters::new(Some(LostData::Stop))?;
+        let mut nodes = StartCounters::new(None)?;
         let witness = nodes.start(1).await?;
         nodes.mount("latest");
         drop(nodes.start(0).await?);
@@ -301,7 +280,7 @@ fn a_wiped_node_stops_although_only_a_service_opens_its_log() {
 #[test]
 fn a_node_that_has_opened_its_log_late_stops_when_it_meets_a_witness() {
     warnings_of(async {
-        let mut nodes = StartCounters::new(Some(LostData::Stop))?;
+        let mut nodes = StartCounters::new(None)?;
         drop((nodes.start(0).await?, nodes.start(1).await?));
 
         nodes.mount("empty");
@@ -317,9 +296,9 @@ fn a_node_that_has_opened_its_log_late_stops_when_it_meets_a_witness() {
 }
 
 #[test]
-fn without_the_key_a_log_that_only_a_service_opens_can_be_reset() {
+fn with_continue_a_log_that_only_a_service_opens_can_be_reset() {
     let warnings = warnings_of(async {
-        let mut nodes = StartCounters::new(None)?;
+        let mut nodes = StartCounters::new(Some(LostData::Continue))?;
         let _witness = nodes.start(1).await?;
         for (volume, count) in [("first", 1), ("first", 2), ("empty", 1), ("empty", 2)] {
             nodes.mount(volume);
@@ -328,5 +307,9 @@ fn without_the_key_a_log_that_only_a_service_opens_can_be_reset() {
         }
         Ok(())
     });
-    assert_eq!(warnings.matches("--accept-loss").count(), 2, "{warnings}");
+    assert_eq!(
+        warnings.matches("has lost its durable").count(),
+        1,
+        "{warnings}"
+    );
 }

@@ -164,6 +164,24 @@ async fn variables_are_served_if_the_cluster_file_allows_it() -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_new_node_names_the_peers_that_it_waits_for() -> Result<()> {
+    let site = Site::new();
+    let file = site.file("cluster.toml", "", site.server);
+    let mut command = Command::new(PROGRAM);
+    command.args(["--node", "client", "--cluster"]).arg(&file);
+
+    let server = async {
+        let wait = "waits for `server` to confirm that it is new";
+        assert_eq!(site.status(wait).await.0, Some(1));
+        assert_has(&site.get("/readyz").await, &["503", wait]);
+        Program::node(&file, "server").await
+    };
+    let (mut client, _server) = tokio::try_join!(Program::start(&mut command), server)?;
+    assert_eq!(client.ask("\"acquire\"").await?, "\"granted\"");
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_wrong_port_is_logged_diagnosed_and_resolved() -> Result<()> {
     let site = Site::new();
     let file = site.file("cluster.toml", "", site.server);
@@ -252,6 +270,7 @@ async fn a_working_link_outweighs_a_closed_trial_handshake() -> Result<()> {
     let mut cluster = deployment.load(&file)?;
     cluster.nodes[0].listen = Some(listen);
     cluster.nodes[0].data = Some(site.directory.path().join("server"));
+    cluster.settings.is_new = true;
     let _server = deployment.start(&cluster, "server").await?;
     let mut client = Program::node(&file, "client").await?;
 
@@ -311,10 +330,10 @@ async fn spawned_nodes_reload_back_up_and_shut_down() -> Result<()> {
     let wrong = site.file("own.toml", "", free_address());
     let deployment = locks::deployment();
     let server = deployment
-        .spawn(NodeOptions::cluster(&file).node("server"))
+        .spawn(NodeOptions::cluster(&file).node("server").new_node())
         .await?;
     let client = deployment
-        .spawn(NodeOptions::cluster(&wrong).node("client"))
+        .spawn(NodeOptions::cluster(&wrong).node("client").new_node())
         .await?;
     assert!(server.is_ready() && client.is_ready());
 
@@ -367,7 +386,7 @@ async fn a_reload_names_the_changes_that_need_a_restart() -> Result<()> {
     let site = Site::new();
     site.write_secrets();
     let file = site.file("cluster.toml", OLD, site.server);
-    let options = NodeOptions::cluster(&file).node("client");
+    let options = NodeOptions::cluster(&file).node("client").new_node();
     let data = site.directory.path().join("elsewhere");
     let client = locks::deployment().spawn(options.data(data)).await?;
     let warnings_of_reload = |settings: &str| {
@@ -399,7 +418,7 @@ async fn a_node_warns_of_a_certificate_that_its_peers_will_refuse() -> Result<()
     let authority = Authority::new();
     authority.issue(&site.directory, |_| {});
     let file = site.file("cluster.toml", TLS, site.server);
-    let options = NodeOptions::cluster(&file).node("server");
+    let options = NodeOptions::cluster(&file).node("server").new_node();
     let server = locks::deployment().spawn(options).await?;
 
     let wrong_host = format!("is not valid for `{}`", site.server.ip());

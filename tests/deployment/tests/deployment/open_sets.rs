@@ -14,7 +14,9 @@ use mpcal_runtime::value::{Data, Str, Value};
 use tokio::time::{sleep, timeout};
 
 use self::crew::{Constants, WorkerHandle};
+use crate::durable_replication::warnings_of;
 use crate::network::tls::Authority;
+use crate::operator::site::copy_volume;
 
 mod crew {
     mpcal_runtime::include_model!("crew");
@@ -348,6 +350,58 @@ async fn a_member_that_returns_without_its_log_is_expelled() {
     assert!(error.contains("5 has run with another log"), "{error}");
     attempt(6, "new").await.unwrap();
     attempt(5, "old").await.unwrap();
+}
+
+#[test]
+fn a_member_that_returns_with_an_old_copy_of_its_log_is_expelled() {
+    warnings_of(async {
+        let deployment = tenure::deployment();
+        let mut cluster = deployment.loopback(7000)?;
+        cluster.nodes.truncate(1);
+
+        // The hub restarts before each attempt.
+        let attempt = async |disk: &str| {
+            sleep(SECOND).await;
+            let hub = deployment.start_all(&cluster).await?;
+            let member = Member::new(cluster.nodes[0].address.clone(), 5_i64);
+            let found = deployment.discover(&member).await?.data(disk);
+
+            let worker = deployment.start(&found, &found.nodes[0].name).await;
+            sleep(SECOND).await;
+            let outcome = async { worker?.shut_down().await }.await;
+            hub.shut_down().await?;
+            outcome
+        };
+
+        attempt("latest").await?;
+        copy_volume("latest".as_ref(), "copy".as_ref())?;
+        attempt("latest").await?;
+        for _ in 0..3 {
+            let error = attempt("copy").await.unwrap_err().to_string();
+            assert!(error.contains("is an old copy"), "{error}");
+        }
+        attempt("latest").await?;
+        Ok(())
+    });
+}
+
+#[test]
+fn a_member_with_a_new_log_waits_for_every_fixed_node() {
+    warnings_of(async {
+        let deployment = tenure::deployment();
+        let mut cluster = deployment.loopback(7000)?;
+        cluster.nodes.truncate(1);
+        let hub = deployment.start_all(&cluster).await?;
+        let member = Member::new(cluster.nodes[0].address.clone(), 5_i64);
+        let found = deployment.discover(&member).await?.data("worker");
+        hub.shut_down().await?;
+
+        let mut worker = std::pin::pin!(deployment.start(&found, &found.nodes[0].name));
+        assert!(timeout(10 * SECOND, &mut worker).await.is_err());
+        let _hub = deployment.start_all(&cluster).await?;
+        timeout(60 * SECOND, worker).await??;
+        Ok(())
+    });
 }
 
 #[test]

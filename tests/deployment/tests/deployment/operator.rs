@@ -1,4 +1,4 @@
-//! A careless operator of generated nodes with `lost_data = "stop"`, judged by a record of the acknowledged writes.
+//! A careless operator of generated nodes, judged by a record of the acknowledged writes.
 //!
 //! The operator makes one random mistake after another, each while a random set of nodes is down, and then repairs it as the
 //! error advises. The record says which notes each node must have afterwards, and which it must never get. In half of the
@@ -68,7 +68,7 @@ struct Operator {
 impl Operator {
     async fn new(root: &Path, seed: u64) -> Result<Self> {
         let mut operator = Self {
-            site: Site::new(root, "lost_data = 'stop'"),
+            site: Site::new(root, ""),
             random: RandomSource::new(seed),
             last_note: 0,
             required: Default::default(),
@@ -213,7 +213,9 @@ impl Operator {
         let error = if has_peer && partition.is_none() {
             self.refusal(victim).await?
         } else {
-            // No node can know of the loss yet. These writes let the log catch up with the lost one.
+            // No node can know of the loss yet, and the operator calls an empty volume new. These writes let the log catch
+            // up with the lost one.
+            self.site.is_new[victim] = true;
             for _ in 0..=self.random.below(2) {
                 self.site.kill(victim).await;
                 self.site.start(victim).await?;

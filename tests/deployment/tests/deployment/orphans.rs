@@ -9,43 +9,13 @@ use mpcal_runtime::resource::Shared;
 use mpcal_runtime::value::Value;
 
 use crate::durable_replication::tills::{self, Constants};
-use crate::durable_replication::{assert_refused, deployment, discarding, old, sell, warnings_of};
+use crate::durable_replication::{assert_refused, deployment, discarding, sell, warnings_of};
 use crate::losses::depot;
 use crate::warnings::LIMIT;
+use crate::wiring::alone;
 
 #[test]
-fn edition_1_warns_and_starts() {
-    let warnings = warnings_of(async {
-        let original = old::deployment().stored_as("sold[_]", "sales[_]");
-        let mut cluster = original.loopback(7000)?.colocate("shop", 1..=3);
-        for (deployment, name) in [
-            (original, "shop"),
-            (old::deployment(), "shop"),
-            (old::deployment(), "renamed"),
-        ] {
-            cluster.nodes[0].name = name.to_owned();
-            let running = deployment.start_all(&cluster).await?;
-            running
-                .process::<old::TillHandle>(1)?
-                .orders()?
-                .call(1, LIMIT)
-                .await?;
-            running.shut_down().await?;
-            sleep(Duration::from_secs(1)).await;
-        }
-        Ok(())
-    });
-    for part in [
-        "uses: `sales[",
-        "`.stored_as(NEW, OLD)`",
-        "name it `shop` again",
-    ] {
-        assert!(warnings.contains(part), "{warnings}");
-    }
-}
-
-#[test]
-fn edition_2_refuses_until_the_state_is_discarded() {
+fn a_node_refuses_until_the_state_is_discarded() {
     warnings_of(async {
         let mut cluster = deployment().loopback(7000)?;
         sell(&deployment().stored_as("sold[_]", "sales[_]"), &cluster, 1).await?;
@@ -70,7 +40,9 @@ fn an_outbox_waits_for_a_receiver_without_a_node() {
         let mut partial = whole.clone();
         partial.nodes.remove(1);
         for cluster in [&whole, &partial] {
-            let node = deployment.start(cluster, "till-1").await?;
+            let node = deployment
+                .start(&alone(cluster, "till-1"), "till-1")
+                .await?;
             node.process::<tills::TillHandle>(1)?
                 .orders()?
                 .call(2, LIMIT)

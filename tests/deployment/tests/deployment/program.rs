@@ -35,6 +35,12 @@ pub(crate) async fn line_with(
     }
 }
 
+/// Returns `--new` if the node `name` of the cluster `file` has no log in `data`, or in a directory with its name.
+pub(crate) fn new_flag(file: &Path, name: &str) -> Option<&'static str> {
+    let log = |directory| file.with_file_name(directory).join(format!("{name}.wal"));
+    (!log("data").exists() && !log(name).exists()).then_some("--new")
+}
+
 impl Program {
     pub(crate) async fn start(command: &mut Command) -> Result<Self> {
         command
@@ -49,14 +55,11 @@ impl Program {
         Ok(Self { child, output, log })
     }
 
+    /// Starts the node `name` of the cluster `file`, without waiting for its peers.
     pub(crate) async fn node(file: &Path, name: &str) -> Result<Self> {
-        Self::start(
-            Command::new(PROGRAM)
-                .arg("--cluster")
-                .arg(file)
-                .env("MPCAL_NODE", name),
-        )
-        .await
+        let mut command = Command::new(PROGRAM);
+        command.arg("--cluster").arg(file).env("MPCAL_NODE", name);
+        Self::start(command.args(new_flag(file, name))).await
     }
 
     pub(crate) async fn send(&mut self, line: &str) -> Result<()> {

@@ -13,6 +13,7 @@ use mpcal_runtime::value::Data;
 use self::model::{Constants, LossyRelayHandle, RelayHandle};
 use crate::durable_replication::warnings_of;
 use crate::operator::site::copy_volume;
+use crate::wiring::alone;
 
 mod model {
     mpcal_runtime::include_model!("relays");
@@ -44,7 +45,9 @@ fn layout() -> Result<Cluster<Constants>> {
 async fn start(cluster: &Cluster<Constants>, name: &str) -> Result<Node> {
     // The previous run releases its log in the background.
     sleep(SECOND).await;
-    Ok(model::deployment().start(cluster, name).await?)
+    Ok(model::deployment()
+        .start(&alone(cluster, name), name)
+        .await?)
 }
 
 fn request<T: Data>(id: i64, store: i64, item: i64) -> T {

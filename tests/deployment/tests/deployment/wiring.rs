@@ -37,6 +37,17 @@ const TICK: Duration = Duration::from_millis(10);
 /// A gauge always shows the value that its variable has.
 impl Gauge for Shared<i64> {}
 
+/// Returns `cluster` for a start of the node `name` that does not wait for its peers, even if it is the node's first.
+pub(crate) fn alone<C>(cluster: &Cluster<C>, name: &str) -> Cluster<C> {
+    let node = cluster.nodes.iter().find(|node| node.name == name).unwrap();
+    let directory = node.data.as_ref().unwrap_or(&cluster.settings.data);
+    let log = directory.join(format!("{name}.wal"));
+
+    let mut cluster = cluster.clone();
+    cluster.settings.is_new = !host::disk().exists(&log).unwrap();
+    cluster
+}
+
 async fn ask(client: &ClientHandle, request: RequestsKind) -> Result<String> {
     Ok(client.requests()?.call(request, LIMIT).await?.to_string())
 }

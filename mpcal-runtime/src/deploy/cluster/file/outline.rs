@@ -6,7 +6,7 @@
 use std::path::Path;
 
 use super::{Document, error_at};
-use crate::deploy::cluster::{LostData, NodeSpec, ResourceSettings, Settings};
+use crate::deploy::cluster::{NodeSpec, ResourceSettings, Settings};
 use crate::deploy::error::Result;
 use crate::deploy::json;
 use crate::deploy::plan::{Claim, Plan, PlannedProcess};
@@ -104,10 +104,7 @@ impl<'t> ClusterOutline<'t> {
     /// Returns `true` if a node that has lost its disk runs on from its initial values.
     #[must_use]
     pub fn continues_without_disk(&self) -> bool {
-        match self.settings.lost_data {
-            Some(LostData::Stop) => false,
-            Some(LostData::Continue) | None => true,
-        }
+        self.settings.tolerates_loss()
     }
 
     /// Returns the number of one sender's unread messages at which the link over `variable` may be full.

@@ -49,6 +49,8 @@ pub(crate) struct Site {
     pub(crate) volumes: [PathBuf; 3],
     /// The network of a simulated cluster that has relays.
     pub(crate) network: Option<Arc<Network>>,
+    /// `true` for each node whose next start has `--new`, unless its volume has a log.
+    pub(crate) is_new: [bool; 3],
     nodes: [Option<Node>; 3],
     relays: [Option<JoinSet<()>>; 3],
 }
@@ -62,6 +64,7 @@ impl Site {
             addresses: NODES.map(|_| new_address()),
             volumes: NODES.map(|_| new_path(root)),
             network: None,
+            is_new: [true; 3],
             nodes: [None, None, None],
             relays: [None, None, None],
         }
@@ -128,12 +131,16 @@ impl Site {
 
     async fn start_accepting(&mut self, node: usize, loss: Option<&str>) -> Result<()> {
         let name = format!("n{}", node + 1);
+        let log = self.volumes[node].join(format!("{name}.wal"));
+        let is_new = std::mem::take(&mut self.is_new[node]) && !host::disk().exists(&log)?;
+
         let started = if host::is_os() {
-            self.spawn(&name, &self.volumes[node], loss).await?
+            self.spawn(&name, &self.volumes[node], loss, is_new).await?
         } else {
             let deployment = bulletin::deployment();
             let mut cluster = self.cluster()?;
             cluster.settings.accept_loss.extend(loss.map(str::to_owned));
+            cluster.settings.is_new = is_new;
 
             let relay = match self.network.clone() {
                 Some(network) => Some(network.relay(self.addresses[node]).await?),
@@ -161,13 +168,20 @@ impl Site {
         Ok(())
     }
 
-    async fn spawn(&self, name: &str, volume: &Path, loss: Option<&str>) -> Result<Node> {
+    async fn spawn(
+        &self,
+        name: &str,
+        volume: &Path,
+        loss: Option<&str>,
+        is_new: bool,
+    ) -> Result<Node> {
         let [file, log] = [new_path(&self.root), new_path(&self.root)];
         std::fs::write(&file, self.cluster_file())?;
         let mut child = Command::new(env!("CARGO_BIN_EXE_bulletin"))
             .args(["--node", name, "--cluster"])
             .args([&file, Path::new("--data"), volume])
             .args(loss.iter().flat_map(|id| ["--accept-loss", id]))
+            .args(is_new.then_some("--new"))
             .env("RUST_LOG", "info")
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())

@@ -1,0 +1,147 @@
+//! The first start on an empty directory, which a node cannot tell from the loss of its disk.
+//!
+//! Any one peer may be the only one that remembers an earlier log, so a majority is not enough: the node waits for every
+//! peer that may keep a log. It answers exchanges meanwhile, so nodes that are all new confirm each other in any order. Its
+//! [record](super::record) says that the log is new until the wait has ended, so a restart repeats the wait.
+
+use std::collections::BTreeMap;
+use std::future::pending;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::{join, join_all};
+use parking_lot::Mutex;
+
+use super::gatekeeper::{Gatekeeper, State};
+use super::protocol::Refusal;
+use crate::deploy::cluster::NodeSpec;
+use crate::deploy::error::{Error, Result, list};
+use crate::deploy::node::NodeCore;
+use crate::host::{self, log_warning};
+
+/// The first delay before a peer is called again. It doubles up to [`MAX_RETRY`].
+const FIRST_RETRY: Duration = Duration::from_millis(50);
+const MAX_RETRY: Duration = Duration::from_secs(1);
+
+/// The interval at which a waiting node updates its status. A shorter wait is not logged.
+const STATUS_INTERVAL: Duration = Duration::from_millis(200);
+
+/// The time between two warnings of a waiting node.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Fails if the operator calls the node new although it has run. The flag thus cannot stay in a service file, where it
+/// would hide a later loss.
+pub(in crate::deploy) fn check_declared_new(core: &NodeCore) -> Result<()> {
+    let has_run = core.opened_wal().is_some() && !core.record().is_new();
+    if !(core.cluster.settings.is_new && has_run) {
+        return Ok(());
+    }
+
+    Err(Error::new(format!(
+        "the node `{}` is not new, because it has run on {}: start it without `--new`",
+        core.spec().name,
+        core.log_path().display()
+    )))
+}
+
+/// Returns `true` if the node's log is new, and the operator has not said so.
+pub(in crate::deploy) fn needs_confirmation(core: &NodeCore) -> bool {
+    core.record().is_new() && !core.cluster.settings.is_new
+}
+
+/// Waits until each of the `peers` has found no loss in this node's log, or one has found a loss. Fails after `limit`.
+pub(super) async fn await_peers(
+    core: &NodeCore,
+    gatekeeper: &Arc<Gatekeeper>,
+    peers: &[NodeSpec],
+    limit: Option<Duration>,
+) -> Result<()> {
+    let awaited = |state: &State| -> Vec<String> {
+        let names = peers.iter().map(|peer| &peer.name);
+        let awaited = names.filter(|name| !state.consulted.contains(*name));
+        awaited.cloned().collect()
+    };
+    let has_ended = |state: &State| state.failure.is_some() || awaited(state).is_empty();
+
+    let refusals = Mutex::new(BTreeMap::new());
+    let calls = peers
+        .iter()
+        .map(|peer| call_until_consulted(gatekeeper, peer, &refusals));
+    let describe = || {
+        let names = awaited(&gatekeeper.state.lock());
+        let refusals = refusals.lock();
+        let refusal = names.iter().find_map(|name| refusals.get(name).cloned());
+        (names, refusal)
+    };
+
+    tokio::select! {
+        biased;
+        () = gatekeeper.wait_until(has_ended) => Ok(()),
+        error = report_wait(core, limit, describe) => Err(error),
+        (_, never) = join(join_all(calls), pending()) => never,
+    }
+}
+
+/// Calls `peer` until an exchange succeeds in either direction. Keeps the peer's latest reason to refuse in `refusals`.
+async fn call_until_consulted(
+    gatekeeper: &Arc<Gatekeeper>,
+    peer: &NodeSpec,
+    refusals: &Mutex<BTreeMap<String, String>>,
+) {
+    let mut delay = FIRST_RETRY;
+    while !gatekeeper.has_consulted(&peer.name) {
+        let called = gatekeeper.call(peer, gatekeeper.config.handshake_timeout);
+        match called.await {
+            Ok(()) => return,
+            Err(Refusal::Unreachable) => refusals.lock().remove(&peer.name),
+            Err(Refusal::Foreign(reason) | Refusal::Unfit(reason)) => {
+                refusals.lock().insert(peer.name.clone(), reason)
+            }
+        };
+
+        host::sleep(delay).await;
+        delay = MAX_RETRY.min(2 * delay);
+    }
+}
+
+/// Keeps the status and the log of a waiting node up to date, and returns an error once `limit` has passed.
+///
+/// `describe` returns the names of the peers that the node waits for, and the reason why one of them refuses it.
+pub(in crate::deploy) async fn report_wait(
+    core: &NodeCore,
+    limit: Option<Duration>,
+    describe: impl Fn() -> (Vec<String>, Option<String>),
+) -> Error {
+    let status = core.health.begin_wait();
+    let started = host::now();
+    let mut warned = started;
+    let mut logged = String::new();
+    loop {
+        host::sleep(STATUS_INTERVAL).await;
+
+        let (peers, refusal) = describe();
+        let advice = refusal.unwrap_or_else(|| {
+            "start them with this node in their cluster file and with the same credentials; if this node has never run, \
+             you can instead start it once with `--new`"
+                .to_owned()
+        });
+        let message = format!(
+            "the node `{}` has no stored state, and waits for {} to confirm that it is new: {advice}",
+            core.spec().name,
+            list(peers)
+        );
+        status.set(&message);
+
+        let now = host::now();
+        if limit.is_some_and(|limit| now - started >= limit) {
+            return Error::new(message);
+        }
+        if now - warned >= WARNING_INTERVAL {
+            log_warning(&message);
+            warned = now;
+        } else if message != logged {
+            tracing::info!("{message}");
+        }
+        logged = message;
+    }
+}
