@@ -301,11 +301,8 @@ fn no_accepted_job_is_lost_in_an_upgrade_from_the_last_release() {
     let mut releases = Releases::find("scheduler", PROGRAM);
     let mut jobs = Jobs::new(releases.old.clone());
 
-    // Release 0.1.4 rejects this key, so an operator adds it only after the upgrade.
     let path = jobs.cluster.path("cluster.toml");
     let file = fs::read_to_string(&path).unwrap();
-    let file = file.replace("lost_data = \"stop\"\n", "");
-    fs::write(&path, &file).unwrap();
 
     jobs.spawn_all();
     jobs.program = releases.new.clone();

@@ -33,19 +33,28 @@ pub async fn main() -> Result<()> {
     };
     match arguments.role {
         None => demo::run(&arguments, &data).await,
-        Some(Role::Node { id, through }) => run_node(&arguments, &data, id, through).await,
+        Some(Role::Node { id, through, new }) => {
+            run_node(&arguments, &data, id, through, new).await
+        }
     }
 }
 
 /// Runs node `id` until it is stopped or killed, recovering its cart from its write-ahead log in `data`.
 ///
 /// If `through` is given, the node reaches its peers through proxies, the first of which listens on that port.
-async fn run_node(arguments: &Arguments, data: &Path, id: i64, through: Option<u16>) -> Result<()> {
+async fn run_node(
+    arguments: &Arguments,
+    data: &Path,
+    id: i64,
+    through: Option<u16>,
+    is_new: bool,
+) -> Result<()> {
     let deployment = deployment(arguments.nodes)
         .serve_shopper(console::change)
         .serve_shopper(console::show);
     let mut cluster = cluster(&deployment, through.unwrap_or(arguments.base_port))?.data(data);
     cluster.nodes[id as usize - 1].address = address(arguments.base_port, id).into();
+    cluster.settings.is_new = is_new;
     match deployment.launch(&cluster, Some(id)).await {
         Err(error) if error.is_port_unavailable() => bail!("{error}, see --base-port"),
         launched => launched?.run().await?,

@@ -63,6 +63,10 @@ pub enum Role {
         #[arg(long, value_name = "PORT")]
         #[arg(value_parser = value_parser!(u16).range(1..=65_000))]
         through: Option<u16>,
+
+        /// Start a node that has never run, without waiting for the other nodes to confirm that
+        #[arg(long)]
+        new: bool,
     },
 }
 

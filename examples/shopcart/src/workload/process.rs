@@ -47,6 +47,11 @@ impl NodeProcess {
             .args(["--through", &through(port, nodes, id).to_string()])
             .arg("--data")
             .arg(data);
+
+        // The demonstration starts its nodes one by one, and loses no disk.
+        let is_new = !data.join(format!("node-{id}.wal")).exists();
+        command.args(is_new.then_some("--new"));
+
         let mut process = command
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
