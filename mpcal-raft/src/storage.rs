@@ -21,8 +21,7 @@ pub(crate) fn open_log(settings: &Settings) -> Result<Wal> {
         .map_err(|error| Error::file("create", directory, &error))?;
 
     let path = directory.join("log");
-    Wal::open_with_watermark(&path, &WalConfig::default())
-        .map_err(|error| Error::file("open", &path, &error))
+    Wal::open(&path, &WalConfig::default()).map_err(|error| Error::file("open", &path, &error))
 }
 
 /// The persistent variables of the model's server, and the tombstone of a deleted replica.

@@ -215,8 +215,7 @@ impl Storage for File {
 
 /// A write-ahead log, which stores the state of a node's durable resources. Clones refer to the same log.
 ///
-/// A [generated node](crate::deploy) opens its log itself. Elsewhere, use
-/// [`open_with_watermark`](Self::open_with_watermark).
+/// A [generated node](crate::deploy) opens its log itself. Elsewhere, use [`open`](Self::open).
 ///
 /// # Examples
 ///
@@ -227,7 +226,7 @@ impl Storage for File {
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> std::io::Result<()> {
 /// # let directory = tempfile::tempdir()?;
-/// let wal = Wal::open_with_watermark(directory.path().join("node.wal"), &WalConfig::default())?;
+/// let wal = Wal::open(directory.path().join("node.wal"), &WalConfig::default())?;
 /// let term = Durable::new(&wal, "term", 0_i64)?;
 /// assert_eq!(term.load(), 0);
 /// assert!(wal.unclaimed().is_empty());
@@ -334,9 +333,6 @@ impl Wal {
 
     /// Opens the log at `path`, or creates an empty one. The log's other files are placed in the same directory.
     ///
-    /// Prefer [`open_with_watermark`](Self::open_with_watermark). This method can take a deleted, truncated or outdated
-    /// log for a valid one, so it is right only for disposable data, such as that of a test or a cache.
-    ///
     /// Each recovered value is kept until a resource is opened with its name.
     ///
     /// A crash can leave incomplete records at the end of the log. This *torn tail* is discarded, which is safe because
@@ -345,25 +341,28 @@ impl Wal {
     /// Damage to a flushed record is an error instead. Each record notes how far the log had been flushed, so a later
     /// record reveals such damage. If no record follows a flush, the log appends an empty one for this purpose.
     ///
+    /// A log that was deleted, truncated or replaced by an older copy looks like a valid, shorter log. To tell them
+    /// apart, the log records the position of each flush, its *watermark*, in the file `PATH.flushed`. That costs one
+    /// small write for each flush, and no further fsync. A log that has no watermark yet gets one, so delete that file
+    /// only to accept a loss. A loss goes unnoticed if the watermark is lost or replaced together with the records.
+    ///
     /// # Errors
-    /// Fails if a file cannot be read or written, if another process has the log open, if the log is corrupt, or if it
-    /// has a different schema number and `config` has no migration hook.
+    /// Fails if a file cannot be read or written, if another process has the log open, or if it has a different schema
+    /// number and `config` has no migration hook. Fails with [`io::ErrorKind::InvalidData`] if the log is corrupt or
+    /// ends before its watermark.
     pub fn open(path: impl AsRef<Path>, config: &WalConfig) -> io::Result<Self> {
-        Self::open_observed(path.as_ref(), config, false, Arc::new(|| ()))
+        Self::open_observed(path.as_ref(), config, true, Arc::new(|| ()))
     }
 
-    /// Opens the log like [`open`](Self::open), and also detects the loss of its last records.
+    /// Opens the log like [`open`](Self::open), but neither reads nor writes a watermark.
     ///
-    /// A log that was deleted, truncated or replaced by an older copy looks like a valid, shorter log. To tell them
-    /// apart, this log records the position of each flush, its *watermark*, in the file `PATH.flushed`. That costs one
-    /// small write for each flush, and no further fsync. A log that has no watermark yet gets one.
-    ///
-    /// A loss goes unnoticed if the watermark is lost or replaced together with the records.
+    /// This method takes a deleted, truncated or outdated log for a valid one, so it is right only for disposable data,
+    /// such as that of a cache.
     ///
     /// # Errors
-    /// Fails like `open`, and with [`io::ErrorKind::InvalidData`] if the log ends before its watermark.
-    pub fn open_with_watermark(path: impl AsRef<Path>, config: &WalConfig) -> io::Result<Self> {
-        Self::open_observed(path.as_ref(), config, true, Arc::new(|| ()))
+    /// Fails like `open`, except that lost records at the end of the log are no error.
+    pub fn open_without_watermark(path: impl AsRef<Path>, config: &WalConfig) -> io::Result<Self> {
+        Self::open_observed(path.as_ref(), config, false, Arc::new(|| ()))
     }
 
     /// Opens the log, which calls `observer` before each step of a compaction.

@@ -178,7 +178,7 @@ fn substitute(name: &str, old: &dyn Display, new: &dyn Display) -> String {
 }
 
 fn open(path: &Path, config: &WalConfig) -> Result<Wal> {
-    Wal::open_with_watermark(path, config)
+    Wal::open(path, config)
         .map_err(|error| Error::Failed(format!("cannot open {}: {error}", path.display())))
 }
 

@@ -173,8 +173,7 @@ impl NodeCore {
         if !host::disk().exists(&path).unwrap_or(true) {
             identity::check_owner(self.data(), &self.spec().name)?;
         }
-        let opened =
-            opened.and_then(|()| Wal::open_with_watermark(&path, &self.cluster.settings.log));
+        let opened = opened.and_then(|()| Wal::open(&path, &self.cluster.settings.log));
         let wal = opened.map_err(|error| Error::of_log(error, &path))?;
         tracing::info!(path = %path.display(), "opened the write-ahead log");
         wal.declare_opaque_sets(self.plan.opaque_sets.clone());

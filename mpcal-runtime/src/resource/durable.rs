@@ -46,12 +46,12 @@ use crate::wal::Wal;
 /// # async fn main() -> std::io::Result<()> {
 /// # let directory = tempfile::tempdir()?;
 /// # let path = directory.path().join("node.wal");
-/// let wal = Wal::open_with_watermark(&path, &WalConfig::default())?;
+/// let wal = Wal::open(&path, &WalConfig::default())?;
 /// let mut term = Durable::new(&wal, "term", 0_i64)?;
 /// commit(|section| term.write(section, &(), 7)).await.unwrap();
 /// wal.close().await?;
 ///
-/// let wal = Wal::open_with_watermark(&path, &WalConfig::default())?;
+/// let wal = Wal::open(&path, &WalConfig::default())?;
 /// assert_eq!(Durable::new(&wal, "term", 0_i64)?.load(), 7);
 /// # wal.close().await
 /// # }

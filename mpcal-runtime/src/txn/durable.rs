@@ -93,7 +93,7 @@ use crate::wal::{
 /// # async fn main() -> std::io::Result<()> {
 /// # let directory = tempfile::tempdir()?;
 /// # let path = directory.path().join("node.wal");
-/// let wal = Wal::open_with_watermark(&path, &WalConfig::default())?;
+/// let wal = Wal::open(&path, &WalConfig::default())?;
 /// let (total, mut last) = (open_total(&wal)?, Durable::new(&wal, "last", 0_i64)?);
 /// // One log record holds both changes.
 /// commit(|section| {
@@ -104,7 +104,7 @@ use crate::wal::{
 /// .unwrap();
 /// wal.close().await?;
 ///
-/// let wal = Wal::open_with_watermark(&path, &WalConfig::default())?;
+/// let wal = Wal::open(&path, &WalConfig::default())?;
 /// assert_eq!(open_total(&wal)?.cell().total.load(Ordering::Acquire), 5);
 /// # wal.close().await
 /// # }

@@ -51,7 +51,7 @@ impl Wal {
     ///
     /// # fn main() -> std::io::Result<()> {
     /// # let directory = tempfile::tempdir()?;
-    /// let wal = Wal::open_with_watermark(directory.path().join("node.wal"), &WalConfig::default())?;
+    /// let wal = Wal::open(directory.path().join("node.wal"), &WalConfig::default())?;
     /// wal.migrate("balance", 1, |dollars: i64| dollars.checked_mul(100).ok_or("overflow".to_owned()))?;
     /// let cents = Durable::new(&wal, "balance", 0)?;
     /// # assert_eq!(cents.load(), 0);

@@ -274,7 +274,8 @@ async fn collect_replies(answers: OutputReceiver<i64>, stop: crate::StopHandle) 
 /// Recovers the log from the crashed disk, and returns the durable sequence.
 fn recover_items(disk: &FailingDisk, path: &Path) -> Vec<i64> {
     std::fs::write(path, &disk.bytes).expect("the file is writable");
-    let wal = Wal::open(path, &WalConfig::default()).expect("a crash does not corrupt the log");
+    let wal = Wal::open_without_watermark(path, &WalConfig::default())
+        .expect("a crash does not corrupt the log");
     let items: Vec<i64> = DurableLog::<i64>::new(&wal, "log")
         .expect("the sequence opens")
         .load()

@@ -164,7 +164,7 @@ mod tests {
         let root = tempfile::tempdir().unwrap();
         let [live, old] = ["live", "old"].map(|name| root.path().join(name));
         fs::create_dir(&live).unwrap();
-        let wal = Wal::open_with_watermark(live.join("n.wal"), &WalConfig::default()).unwrap();
+        let wal = Wal::open(live.join("n.wal"), &WalConfig::default()).unwrap();
         write(&wal, 1).await;
         copy(&live, &old);
         if is_compacted {

@@ -543,7 +543,7 @@ async fn a_log_is_created_atomically() {
     });
     for _ in 0..100 {
         fs::write(LogFiles::new(&path).temporary_path(), b"mpcalwal").unwrap();
-        Wal::open(&path, &WalConfig::default())
+        Wal::open_without_watermark(&path, &WalConfig::default())
             .unwrap()
             .close()
             .await
@@ -632,7 +632,7 @@ async fn several_files(path: &Path) -> (Vec<PathBuf>, i64) {
 }
 
 async fn sections_in(path: &Path) -> io::Result<i64> {
-    let wal = Wal::open(path, &WalConfig::default())?;
+    let wal = Wal::open_without_watermark(path, &WalConfig::default())?;
     let sections = TestResources::of(&wal).map(|values| values.sections());
     wal.close().await?;
     sections
@@ -684,7 +684,7 @@ async fn all_segments_of_a_log_are_read_and_checked() {
 async fn a_requested_compaction_frees_space() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("wal");
-    let wal = Wal::open_with_watermark(&path, &WalConfig::default()).unwrap();
+    let wal = Wal::open(&path, &WalConfig::default()).unwrap();
     let mut value = Durable::new(&wal, "value", Str::from("")).unwrap();
     for length in [100_000, 1] {
         commit(|section| value.write(section, &(), "x".repeat(length).into()))
@@ -697,7 +697,7 @@ async fn a_requested_compaction_frees_space() {
     wal.close().await.unwrap();
     assert!(wal.compact().await.is_err());
 
-    let wal = Wal::open_with_watermark(&path, &WalConfig::default()).unwrap();
+    let wal = Wal::open(&path, &WalConfig::default()).unwrap();
     assert_eq!(wal.unclaimed(), ["value"]);
 }
 

@@ -76,11 +76,10 @@ impl DataDirectory {
                 max_waiting: MAX_WAITING,
                 ..WalConfig::default()
             };
-            let wal =
-                Wal::open_with_watermark(&path, &config).map_err(|error| match error.kind() {
-                    io::ErrorKind::InvalidData => anyhow!("{error}. {REMEDY}"),
-                    _ => error.into(),
-                })?;
+            let wal = Wal::open(&path, &config).map_err(|error| match error.kind() {
+                io::ErrorKind::InvalidData => anyhow!("{error}. {REMEDY}"),
+                _ => error.into(),
+            })?;
             let released_log = migration::open(&wal, settings, constants)?;
             anyhow::Ok(Self {
                 identity: Durable::new(&wal, "identity", constants.no_identity())?,

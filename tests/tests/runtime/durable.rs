@@ -26,8 +26,9 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// The time to wait before concluding that a forbidden event has not happened.
 const QUIET_PERIOD: Duration = Duration::from_millis(100);
 
+/// Opens a log without a watermark, because the tests imitate crashes by cutting off records that were flushed.
 fn open(path: &Path) -> io::Result<Wal> {
-    Wal::open(path, &WalConfig::default())
+    Wal::open_without_watermark(path, &WalConfig::default())
 }
 
 /// Returns the total and the amounts that a ledger recovers from the log at `path`.

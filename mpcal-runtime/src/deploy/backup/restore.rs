@@ -229,7 +229,7 @@ impl Target<'_> {
     async fn renew_identities(&self, backup: &Backup, layout: &Layout) -> Result<()> {
         let manifest = &backup.manifest;
         let path = self.log_path();
-        let opened = Wal::open_with_watermark(&path, &layout.cluster.settings.log);
+        let opened = Wal::open(&path, &layout.cluster.settings.log);
         let wal = opened.map_err(of_file(&path))?;
 
         let renewed = match &self.node.member_ids {

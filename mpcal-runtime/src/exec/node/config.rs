@@ -19,7 +19,6 @@
 //! ```
 
 mod credentials;
-mod log;
 mod names;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -371,11 +370,8 @@ impl<K: Data> NodeConfig<K> {
     /// Opens the configured write-ahead log. If your program can also run without a log, check that [`log`](Self::log)
     /// is `Some` before calling this method.
     ///
-    /// The log has a watermark. If records are lost, this method warns and opens the rest, because the operator may have
-    /// reset or restored the log without its watermark. [`Wal::open_with_watermark`] refuses such a log.
-    ///
     /// # Errors
-    /// Fails if the configuration names no log, or if [`Wal::open`] fails.
+    /// Fails if the configuration names no log, or if [`Wal::open`] fails, as it does if flushed records are lost.
     pub fn open_log(&self, config: &WalConfig) -> io::Result<Wal> {
         let missing = || {
             io::Error::new(
@@ -387,7 +383,20 @@ impl<K: Data> NodeConfig<K> {
             compact_at: self.compact_at,
             ..config.clone()
         };
-        log::open(self.log.as_ref().ok_or_else(missing)?, &config)
+        let path = self.log.as_ref().ok_or_else(missing)?;
+
+        Wal::open(path, &config).map_err(|error| {
+            if error.kind() != io::ErrorKind::InvalidData {
+                return error;
+            }
+
+            let path = path.display();
+            let message = format!(
+                "{error}. If a file is lost or corrupt, restore {path} and {path}.* together from one copy. To start \
+                 without the lost records, move {path}.flushed away"
+            );
+            io::Error::new(error.kind(), message)
+        })
     }
 }
 

@@ -35,7 +35,7 @@ async fn run(cluster: &Cluster<Constants>, requests: &[RequestsKind]) -> Result<
 }
 
 async fn compact(log: &Path) -> Result<()> {
-    let wal = Wal::open_with_watermark(log, &WalConfig::default())?;
+    let wal = Wal::open(log, &WalConfig::default())?;
     wal.compact().await?;
     Ok(wal.close().await?)
 }

@@ -154,8 +154,7 @@ fn a_step_log_of_several_shards_is_reported() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_configured_log_reports_lost_records() -> Result<()> {
-    let warnings = Warnings::capture();
+async fn a_configured_log_refuses_lost_records() -> Result<()> {
     let directory = tempfile::tempdir()?;
     let path = directory.path().join("node.wal");
     let config = NodeConfig::<i64>::parse(
@@ -175,23 +174,21 @@ async fn a_configured_log_reports_lost_records() -> Result<()> {
     assert_eq!(count_start().await?, 1);
     let backup = fs::read(&path)?;
     assert_eq!(count_start().await?, 2);
-    assert_eq!(warnings.text(), "");
 
-    // A log that cannot be opened keeps its watermark.
-    fs::write(&path, [7; 100])?;
-    assert!(count_start().await.is_err());
-    fs::write(&path, backup)?;
-    assert_eq!(count_start().await?, 2);
-    warnings
-        .expect(1, "is truncated, damaged or an old copy")
-        .await;
-
+    // A refusal keeps its evidence, so the next start is refused too.
+    let assert_refused = async |part: &str| {
+        for _ in 0..2 {
+            let error = count_start().await.unwrap_err().to_string();
+            assert!(error.contains(part), "{error}");
+            assert!(error.contains("node.wal.flushed away"), "{error}");
+        }
+    };
     fs::remove_file(&path)?;
-    assert_eq!(count_start().await?, 1);
+    assert_refused("is missing, but its watermark").await;
+    fs::write(&path, backup)?;
+    assert_refused("is truncated, damaged or an old copy").await;
+
+    fs::remove_file(path.with_extension("wal.flushed"))?;
     assert_eq!(count_start().await?, 2);
-    assert_eq!(
-        warnings.text().matches("without the lost records").count(),
-        3
-    );
     Ok(())
 }
