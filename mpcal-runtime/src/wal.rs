@@ -9,8 +9,8 @@
 //! archetypes that read them, and on to the cells and messages that those archetypes write.
 //!
 //! **Failure.** If an fsync fails, output that waits for it is never released, and the next use of a durable resource
-//! stops the node. The same happens within a second if a file of the log is deleted or replaced. A compaction that lacks
-//! space or file descriptors is only postponed.
+//! stops the node. The same happens within a second if a file of the log is deleted, replaced or overwritten. A
+//! compaction that lacks space or file descriptors is only postponed.
 //!
 //! **Schemas.** The log stores the schema of each resource. If a type has changed, a stored value is converted by field
 //! and variant name, [migrated](Wal::migrate) or refused.
@@ -156,7 +156,7 @@ trait CompactingStorage: Storage {
     }
 
     /// Fails if the appended records are no longer where recovery would look for them.
-    fn check_presence(&self) -> io::Result<()> {
+    fn check_presence(&mut self) -> io::Result<()> {
         Ok(())
     }
 
@@ -429,6 +429,7 @@ impl Wal {
                 record: inner.flushed(),
             })
         });
+        log.watch_recovered()?;
         inner.watch_files()?;
         Ok(Self::start(inner, log))
     }

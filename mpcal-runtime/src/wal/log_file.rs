@@ -95,6 +95,14 @@ impl LogFile {
         &self.active.header
     }
 
+    /// Makes the checks of the log's presence cover the recovered records. A simulated disk has no such checks.
+    pub(super) fn watch_recovered(&mut self) -> io::Result<()> {
+        if !host::is_os() {
+            return Ok(());
+        }
+        self.presence.read_end(&self.active)
+    }
+
     /// Rewrites the whole log as one snapshot with the schema number `schema`.
     pub(super) fn rewrite(&mut self, inner: &WalInner, schema: u32) -> io::Result<()> {
         let last = inner.flushed();
@@ -245,8 +253,8 @@ impl Storage for LogFile {
                 io::Error::other(error)
             });
         }
-        self.presence.record_append(bytes);
         self.active.length += bytes.len() as u64;
+        self.presence.record_append(bytes, self.active.length);
         let ahead = PREALLOCATED_BYTES.min(self.compact_at);
         if self.active.length > self.allocated_length {
             self.allocated_length = self.active.length;
@@ -289,7 +297,7 @@ impl CompactingStorage for LogFile {
             .map_or(Ok(()), |file| file.advance(&self.active.header, position))
     }
 
-    fn check_presence(&self) -> io::Result<()> {
+    fn check_presence(&mut self) -> io::Result<()> {
         self.presence.check(&self.active)
     }
 

@@ -2,27 +2,56 @@
 //!
 //! Writes and fsyncs keep succeeding on a file that was deleted or replaced, so the log would acknowledge records that no
 //! restart can read. The writer therefore looks its files up by name twice a second, and when it closes.
+//!
+//! A file that is overwritten in place keeps its inode, and the next append restores its length and its end. The lost
+//! range ends where an earlier append ended, so the check also reads back the ends of appends since the previous check.
 
 use std::io::{self, Read, SeekFrom};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use super::WalInner;
 use super::files::{ActiveSegment, LogFiles};
 use super::record::{FILE_HEADER_LEN, FileHeader};
-use crate::host::{self, Access};
+use crate::host::{self, Access, DiskFile};
 
-/// The number of bytes at the end of the log that are read back. They cover the header of a flush marker.
+/// The number of bytes at the end of an append that are read back. They cover the header of a flush marker.
 const TAIL_LEN: usize = 32;
+
+/// The largest number of tails that one check reads back.
+const MAX_TAILS: usize = 64;
+
+/// The last bytes of an append.
+#[derive(Clone, Copy)]
+struct Tail {
+    /// The byte offset at which the append ended.
+    end: u64,
+    bytes: [u8; TAIL_LEN],
+}
+
+impl Tail {
+    fn read(file: &mut dyn DiskFile, end: u64) -> io::Result<Self> {
+        let mut bytes = [0; TAIL_LEN];
+        file.seek(SeekFrom::Start(end - TAIL_LEN as u64))?;
+        file.read_exact(&mut bytes)?;
+        Ok(Self { end, bytes })
+    }
+}
 
 /// The expected location and end of a log's files.
 pub(super) struct Presence {
     files: LogFiles,
     /// `true` while records are appended to the first file instead of a segment.
     is_first_active: bool,
-    /// The last bytes that were appended to the active file.
-    tail: Vec<u8>,
+    /// The end of the active file's records, if it is known.
+    last: Option<Tail>,
+    /// The end at the previous check, and evenly spaced later ends.
+    earlier: Vec<Tail>,
+    /// The number of appends since the previous check.
+    append_count: u64,
+    /// The number of appends from one entry of `earlier` to the next.
+    stride: u64,
 }
 
 impl Presence {
@@ -33,33 +62,72 @@ impl Presence {
         Self {
             files: LogFiles::new(path.as_deref().unwrap_or(files.first())),
             is_first_active,
-            tail: Vec::new(),
+            last: None,
+            earlier: Vec::new(),
+            append_count: 0,
+            stride: 1,
         }
     }
 
     /// Notes that records go to a new file from now on.
     pub(super) fn start_file(&mut self, is_first: bool) {
         self.is_first_active = is_first;
-        self.tail.clear();
+        self.last = None;
+        self.start_interval();
     }
 
-    /// Notes that `bytes` were appended to the active file.
-    pub(super) fn record_append(&mut self, bytes: &[u8]) {
-        if !bytes.is_empty() {
-            let start = bytes.len().saturating_sub(TAIL_LEN);
-            self.tail.clear();
-            self.tail.extend(&bytes[start..]);
+    /// Reads the end of the recovered records in `active`, which could be overwritten before the first append.
+    pub(super) fn read_end(&mut self, active: &ActiveSegment) -> io::Result<()> {
+        let mut file = self.files.disk.open(&self.path_of(active), Access::Read)?;
+        self.last = Some(Tail::read(&mut *file, active.length)?);
+        Ok(())
+    }
+
+    /// Notes that `bytes`, which are whole records, were appended to the active file and end at the offset `end`.
+    pub(super) fn record_append(&mut self, bytes: &[u8], end: u64) {
+        let Some(&bytes) = bytes.last_chunk() else {
+            return;
+        };
+        let previous = self.last.replace(Tail { end, bytes });
+
+        if self.append_count.is_multiple_of(self.stride) {
+            self.earlier.extend(previous);
+        }
+        self.append_count += 1;
+
+        if self.earlier.len() == MAX_TAILS {
+            self.earlier = self.earlier.iter().copied().step_by(2).collect();
+            self.stride *= 2;
+        }
+    }
+
+    fn start_interval(&mut self) {
+        self.earlier.clear();
+        self.append_count = 0;
+        self.stride = 1;
+    }
+
+    fn path_of(&self, active: &ActiveSegment) -> PathBuf {
+        if self.is_first_active {
+            self.files.first().to_owned()
+        } else {
+            self.files.segment_path(active.header.number)
         }
     }
 
     /// Fails if recovery would not find the records that have been appended to `active`.
-    pub(super) fn check(&self, active: &ActiveSegment) -> io::Result<()> {
-        if self.is_first_active {
-            return require(self.files.first(), |path| self.is_active(path, active));
-        }
+    pub(super) fn check(&mut self, active: &ActiveSegment) -> io::Result<()> {
+        require(&self.path_of(active), |path| {
+            let is_active = self.is_active(path, active)?;
 
-        let segment = self.files.segment_path(active.header.number);
-        require(&segment, |path| self.is_active(path, active))?;
+            // After an error, the next check covers this interval too.
+            self.start_interval();
+            Ok(is_active)
+        })?;
+
+        if self.is_first_active {
+            return Ok(());
+        }
         require(self.files.first(), |_| self.leads_to(&active.header))
     }
 
@@ -70,10 +138,12 @@ impl Presence {
             return Ok(false);
         }
 
-        let mut tail = vec![0; self.tail.len()];
-        file.seek(SeekFrom::Start(active.length - tail.len() as u64))?;
-        file.read_exact(&mut tail)?;
-        Ok(tail == self.tail)
+        for tail in self.earlier.iter().chain(&self.last) {
+            if Tail::read(&mut *file, tail.end)?.bytes != tail.bytes {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     /// Returns `true` if the first file belongs to this log, and all segments between it and `active` exist.
@@ -209,6 +279,37 @@ mod tests {
             assert!(error.contains("was deleted or moved"), "{error}");
         }
         for error in [errors.3, errors.4, errors.5] {
+            assert!(error.contains("was replaced or damaged"), "{error}");
+        }
+    }
+
+    #[tokio::test]
+    async fn later_appends_do_not_hide_that_a_log_was_overwritten() {
+        for (is_truncated, is_restarted) in [(false, false), (true, false), (false, true)] {
+            let directory = tempfile::tempdir().unwrap();
+            let path = directory.path().join("n.wal");
+            let open = || Wal::open(&path, &WalConfig::default()).unwrap();
+            let mut wal = open();
+            write(&wal, 1).await;
+            let old = fs::read(&path).unwrap();
+            write(&wal, 2).await;
+            write(&wal, 3).await;
+            if is_restarted {
+                wal.close().await.unwrap();
+                wal = open();
+            }
+
+            fs::write(&path, if is_truncated { &[] } else { &old[..] }).unwrap();
+            let stay_busy = async {
+                while wal.check().is_ok() {
+                    wal.append(&[Entry::whole(&"x".into(), &4_i64)]);
+                    let _ = wal.sync().await;
+                }
+            };
+            let stopped = host::timeout(Duration::from_secs(20), stay_busy);
+            stopped.await.expect("the log fails");
+
+            let error = wal.failure().await.to_string();
             assert!(error.contains("was replaced or damaged"), "{error}");
         }
     }

@@ -226,7 +226,7 @@ impl WalInner {
         }
 
         let writer = self.writer.lock().take();
-        if let Some(writer) = writer {
+        if let Some(mut writer) = writer {
             self.is_check_due.store(false, Ordering::Release);
             let checked = writer.storage.check_presence();
             self.finish_write(writer, checked);
