@@ -17,7 +17,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} cannot write {{ $labels.subject }}"
-          description: Check the free space and the health of the disk.
+          description: Check the free space and the health of the disk. Do not restart a node that reports a damaged log.
 
       - alert: MpcalHungFsync
         expr: mpcal_problem{kind="hung-fsync"} > 0

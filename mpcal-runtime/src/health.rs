@@ -50,7 +50,7 @@ impl fmt::Display for Problem {
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum ProblemKind {
-    /// The last attempt to write the log has failed.
+    /// The last attempt to write the log has failed, or the log is damaged and has not been rewritten yet.
     FailedDisk,
     /// A flush of the log has not returned for seconds.
     HungFsync,

@@ -12,6 +12,8 @@
 //! stops the node. The same happens within a second if a file of the log is deleted, replaced or overwritten. A
 //! compaction that lacks space or file descriptors is only postponed.
 //!
+//! **Damage.** The log verifies its files in the background and when it is closed, and rewrites damaged ones from memory.
+//!
 //! **Schemas.** The log stores the schema of each resource. If a type has changed, a stored value is converted by field
 //! and variant name, [migrated](Wal::migrate) or refused.
 
@@ -39,6 +41,7 @@ mod read;
 mod record;
 mod recovery;
 mod schema;
+mod scrub;
 mod watermark;
 mod writer;
 
@@ -70,6 +73,7 @@ use self::log_file::{LogFile, Observer};
 use self::read::LogContents;
 use self::schema::Migrations;
 pub(crate) use self::schema::{Converter, Layout, PAYLOAD, ResourceTypes, resolve};
+use self::scrub::Scrubbing;
 use self::watermark::WatermarkFile;
 pub(crate) use self::writer::DeferredNotify;
 use self::writer::WalWriter;
@@ -179,6 +183,11 @@ trait CompactingStorage: Storage {
         None
     }
 
+    /// Replaces the files of a log whose writer has stopped with a snapshot of the values in memory.
+    fn rewrite_stopped(&mut self, _log: &WalInner) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
     /// Tells a running compaction to give up and free its space. Returns `false` if none has run since the last write.
     fn cancel_compaction(&mut self) -> bool {
         false
@@ -286,6 +295,7 @@ struct WalInner {
     is_check_due: AtomicBool,
     /// The number of [holds](cut::FlushHold) that keep the log from starting a write.
     hold_count: AtomicU64,
+    scrubbing: Scrubbing,
     /// The length in bytes of the torn tail that was discarded when the log was opened.
     torn: u64,
     /// The position of the last record that the log had when it was opened.
@@ -316,6 +326,16 @@ struct WriteBuffer {
     stopped: bool,
     /// The message of the error that made the log fail.
     reason: Option<String>,
+}
+
+impl WriteBuffer {
+    /// Adds a record with the given resources' names and changes, and returns its position.
+    fn push<'e>(&mut self, changes: impl Iterator<Item = (&'e str, &'e [u8])> + Clone) -> u64 {
+        self.last += 1;
+        self.committed = self.last;
+        batch::push(&mut self.bytes, changes);
+        self.last
+    }
 }
 
 impl Wal {
@@ -579,11 +599,11 @@ impl Wal {
 
     /// Flushes all committed records and closes the log, so that it can be opened again.
     ///
-    /// Critical sections that use the log afterwards fail. Dropping the last clone also closes the log, but does not
-    /// wait for the flush.
+    /// This reads the log's files, and rewrites them from memory if they are damaged. Critical sections that use the log
+    /// afterwards fail. Dropping the last clone also closes the log, but neither waits for the flush nor reads the files.
     ///
     /// # Errors
-    /// Fails if the log has failed. Records that were not flushed may then be lost.
+    /// Fails if the log has failed or stays damaged. Records that were not flushed may then be lost.
     ///
     /// # Cancel safety
     /// This method is cancel safe. Once the future has been polled, the log closes even if the future is dropped.
@@ -652,10 +672,7 @@ impl Wal {
         let mut pending = self.0.pending.lock();
         let notify = notify && !pending.is_notified;
         pending.is_notified |= notify;
-        pending.last += 1;
-        pending.committed = pending.last;
-        let position = pending.last;
-        batch::push(&mut pending.bytes, changes);
+        let position = pending.push(changes);
         drop(pending);
         if notify {
             self.0.work.notify_one();
@@ -732,6 +749,7 @@ impl WalInner {
             is_paused: AtomicBool::new(false),
             is_check_due: AtomicBool::new(false),
             hold_count: AtomicU64::new(0),
+            scrubbing: Scrubbing::default(),
             torn: found.torn,
             recovered: found.last,
             nonce,

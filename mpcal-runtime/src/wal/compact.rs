@@ -10,7 +10,6 @@
 //! intact, and a crash after it leaves obsolete segments that recovery removes.
 
 use std::io;
-use std::time::Duration;
 
 use tokio::sync::oneshot;
 
@@ -27,9 +26,6 @@ const WRITE_BATCH_BYTES: usize = 1 << 20;
 /// The number of snapshot bytes between two fsyncs. Syncing in small steps keeps the log's own fsyncs from stalling.
 const SYNC_INTERVAL_BYTES: u64 = 4 << 20;
 
-/// The interval at which a requested compaction tries to start while an earlier one is running.
-const RETRY_INTERVAL: Duration = Duration::from_millis(100);
-
 /// The name in the records that only wake the writer thread. It never has a value.
 const REQUEST_NAME: &str = "compaction/request";
 
@@ -45,20 +41,10 @@ impl Wal {
     /// This method is cancel safe. The compaction continues if the future is dropped.
     pub async fn compact(&self) -> io::Result<()> {
         self.set_paused(false);
-        let (request, mut outcome) = oneshot::channel();
-        self.0.compaction_requests.lock().push(request);
-
-        while self.check().is_ok() {
-            // The writer thread starts a compaction only after a flush.
-            if !self.0.compaction_requests.lock().is_empty() {
-                self.append(&[Entry::descriptor(REQUEST_NAME, &[])]);
-            }
-            if let Ok(outcome) = host::timeout(RETRY_INTERVAL, &mut outcome).await {
-                return outcome
-                    .unwrap_or_else(|_| Err(io::Error::other("the compaction could not start")));
-            }
+        if self.check().is_err() {
+            return Err(io::Error::other(self.error().to_string()));
         }
-        Err(io::Error::other(self.error().to_string()))
+        self.0.request_compaction().await
     }
 
     /// Deletes the unclaimed values `names`. No record can delete a value, so this writes a snapshot without them.
@@ -70,6 +56,42 @@ impl Wal {
         tracing::info!(?names, "discarding unused values");
         self.0.catalog.remove_unclaimed(names);
         self.compact().await
+    }
+}
+
+impl WalInner {
+    /// Makes the writer thread start a compaction, and waits for its outcome. This needs no timer.
+    pub(super) async fn request_compaction(&self) -> io::Result<()> {
+        let (request, outcome) = oneshot::channel();
+        self.compaction_requests.lock().push(request);
+        self.wake_for_requests();
+
+        // No record has this position, so the wait ends when the log stops.
+        let stopped = self.wait_flushed(u64::MAX);
+        tokio::select! {
+            biased;
+            outcome = outcome => {
+                outcome.unwrap_or_else(|_| Err(io::Error::other("the compaction could not start")))
+            }
+            _ = stopped => {
+                let reason = self.pending.lock().reason.clone();
+                Err(io::Error::other(reason.unwrap_or_else(|| "the log was closed".to_owned())))
+            }
+        }
+    }
+
+    /// Appends a record if a requested compaction has yet to start, because the writer starts one only after a flush.
+    pub(super) fn wake_for_requests(&self) {
+        if self.compaction_requests.lock().is_empty() {
+            return;
+        }
+
+        let entry = Entry::descriptor(REQUEST_NAME, &[]);
+        let mut pending = self.pending.lock();
+        if !pending.closed {
+            pending.push(std::iter::once((&*entry.name, &*entry.change)));
+            self.notify_writer(pending);
+        }
     }
 }
 

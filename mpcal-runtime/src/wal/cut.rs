@@ -13,7 +13,7 @@ use super::files::{ActiveSegment, LogFiles, with_path};
 use super::read::{LogReader, damaged};
 use super::record::{FILE_HEADER_LEN, FileHeader};
 use super::{Wal, WalInner};
-use crate::host::{Access, DiskFile};
+use crate::host::{self, Access, DiskFile};
 
 /// A reference to a log that does not keep it open.
 #[derive(Clone)]
@@ -28,9 +28,13 @@ impl Wal {
 impl WeakWal {
     /// Keeps the log from starting a write until the result is dropped.
     pub(crate) fn hold(&self) -> io::Result<FlushHold> {
+        self.0.upgrade().map(FlushHold::new).ok_or_else(unusable)
+    }
+
+    /// Starts to verify the log's files, and to rewrite them from memory if they are damaged.
+    pub(crate) fn start_scrub(&self) -> io::Result<()> {
         let log = self.0.upgrade().ok_or_else(unusable)?;
-        log.hold_count.fetch_add(1, Ordering::AcqRel);
-        Ok(FlushHold(log))
+        host::run_apart("wal-scrub", async move { log.scrub().await })
     }
 }
 
@@ -49,6 +53,11 @@ impl WalInner {
 pub(crate) struct FlushHold(Arc<WalInner>);
 
 impl FlushHold {
+    pub(super) fn new(log: Arc<WalInner>) -> Self {
+        log.hold_count.fetch_add(1, Ordering::AcqRel);
+        Self(log)
+    }
+
     /// Waits for the write in progress, and returns the end of the log, which stays there for as long as the hold lasts.
     pub(crate) async fn end(&self) -> io::Result<LogEnd> {
         let log = &self.0;
@@ -57,7 +66,7 @@ impl FlushHold {
             {
                 // A failed write marks the log before it returns the writer, so the lock must come first.
                 let writer = log.writer.lock();
-                if !log.usable.load(Ordering::Acquire) {
+                if !log.usable.load(Ordering::Acquire) || log.ended.load(Ordering::Acquire) {
                     return Err(unusable());
                 }
                 if let Some(writer) = &*writer {
@@ -170,7 +179,7 @@ mod tests {
     use super::*;
     use crate::resource::Durable;
     use crate::wal::WalConfig;
-    use crate::{MappingMacro, atomically, host};
+    use crate::{MappingMacro, atomically};
 
     async fn write(variable: &mut Durable<i64>, value: i64) {
         let written = atomically(|section| variable.write(section, &(), value));

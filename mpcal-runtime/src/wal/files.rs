@@ -69,19 +69,28 @@ pub(super) struct OpenedLog {
 
 /// Returns a function that prefixes an I/O error with `path`.
 pub(super) fn with_path(path: &Path) -> impl Fn(io::Error) -> io::Error + '_ {
-    move |error| io::Error::new(error.kind(), format!("{}: {error}", path.display()))
+    move |error| {
+        // The new error has no code, so only its kind can tell a lack of file descriptors from damage.
+        let kind = match error.kind() {
+            _ if lacks_descriptors(&error) => io::ErrorKind::QuotaExceeded,
+            kind => kind,
+        };
+        io::Error::new(kind, format!("{}: {error}", path.display()))
+    }
 }
 
 /// Returns `true` if `error` reports a lack of space, memory or file descriptors, which may pass.
 pub(super) fn is_shortage(error: &io::Error) -> bool {
     use io::ErrorKind::{OutOfMemory, QuotaExceeded, StorageFull};
+    matches!(error.kind(), OutOfMemory | QuotaExceeded | StorageFull) || lacks_descriptors(error)
+}
 
+fn lacks_descriptors(error: &io::Error) -> bool {
     // `ERROR_TOO_MANY_OPEN_FILES`, `ENFILE` and `EMFILE` have no `ErrorKind`.
-    let descriptor_codes: &[i32] = if cfg!(windows) { &[4] } else { &[23, 24] };
-    matches!(error.kind(), OutOfMemory | QuotaExceeded | StorageFull)
-        || error
-            .raw_os_error()
-            .is_some_and(|code| descriptor_codes.contains(&code))
+    let codes: &[i32] = if cfg!(windows) { &[4] } else { &[23, 24] };
+    error
+        .raw_os_error()
+        .is_some_and(|code| codes.contains(&code))
 }
 
 impl LogFiles {

@@ -1,4 +1,4 @@
-//! The problems of a log that its node reports: a write that does not return, and a failure.
+//! The problems of a log that its node reports: a write that does not return, unrepaired damage, and a failure.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -20,6 +20,10 @@ impl Wal {
 
         if self.0.failed.load(Ordering::Acquire) {
             let message = format!("{}: {}", subject(), self.error());
+            return vec![Problem::new(ProblemKind::FailedDisk, subject(), message)];
+        }
+
+        if let Some(message) = self.0.scrubbing.damage.lock().clone() {
             return vec![Problem::new(ProblemKind::FailedDisk, subject(), message)];
         }
 

@@ -195,6 +195,7 @@ impl LogFile {
             answer(requests, result.as_ref().map(|_| ()));
             // The receiver may have been dropped if the log is closed.
             let _ = done.send(result);
+            inner.wake_for_requests();
         });
 
         if let Err(error) = spawned {
@@ -327,6 +328,10 @@ impl CompactingStorage for LogFile {
 
     fn end(&self, position: u64) -> Option<LogEnd> {
         Some(LogEnd::new(&self.files, &self.active, position))
+    }
+
+    fn rewrite_stopped(&mut self, log: &WalInner) -> io::Result<()> {
+        self.rewrite(log, self.active.header.schema)
     }
 
     fn cancel_compaction(&mut self) -> bool {

@@ -10,6 +10,7 @@ use std::io::{self, Read, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use super::WalInner;
 use super::files::{ActiveSegment, LogFiles};
@@ -197,12 +198,13 @@ fn require(path: &Path, is_intact: impl FnOnce(&Path) -> io::Result<bool>) -> io
 }
 
 impl WalInner {
-    /// Makes the writer thread check the log's files periodically. A simulated disk has no such timer.
+    /// Makes the writer thread check the log's files periodically, and schedules their scrubs. A simulated disk has no such timer.
     pub(super) fn watch_files(self: &Arc<Self>) -> io::Result<()> {
         if !host::is_os() {
             return Ok(());
         }
 
+        self.scrubbing.schedule(Duration::ZERO);
         let log = Arc::downgrade(self);
         host::on_each_tick(move || {
             let log = log.upgrade();
@@ -211,6 +213,7 @@ impl WalInner {
             };
             log.is_check_due.store(true, Ordering::Release);
             log.work.notify_one();
+            log.scrub_if_due();
             true
         })
     }
@@ -219,7 +222,6 @@ impl WalInner {
 #[cfg(test)]
 mod tests {
     use std::fs;
-    use std::time::Duration;
 
     use super::*;
     use crate::wal::{Entry, Wal, WalConfig};

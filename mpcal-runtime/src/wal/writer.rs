@@ -186,7 +186,12 @@ impl WalInner {
 
             // The caller of `close` is about to report that all records are on disk.
             if !self.failed.load(Ordering::Acquire) && host::is_os() {
-                let checked = writer.storage.check_presence();
+                let mut checked = writer.storage.check_presence();
+
+                // A log that was merely dropped is still marked as usable, and its owner may reopen it at once.
+                if !self.usable.load(Ordering::Acquire) {
+                    checked = checked.and_then(|()| self.scrub_stopped(&mut *writer.storage));
+                }
                 checked.unwrap_or_else(|error| self.fail(&error));
             }
         }
@@ -296,7 +301,7 @@ impl WalInner {
     ///
     /// The lock is released first. The woken thread may preempt this one, and would otherwise spin on the lock and then
     /// yield its core, which delays the fsync.
-    fn notify_writer(&self, mut pending: MutexGuard<'_, WriteBuffer>) {
+    pub(super) fn notify_writer(&self, mut pending: MutexGuard<'_, WriteBuffer>) {
         pending.is_notified = true;
         drop(pending);
         self.work.notify_one();

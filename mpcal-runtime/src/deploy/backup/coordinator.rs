@@ -142,11 +142,16 @@ async fn write(layout: &Layout, directory: &Path, created: &mut Vec<PathBuf>) ->
         nodes: try_join_all(copies).await?,
     };
 
-    // A node does not read its log again while it runs, so the backup may be the first to meet damage in it.
+    // A node reads its log only now and then, so the backup may be the first to meet damage in it.
     created.extend(manifest::own_paths(directory));
     let directory = directory.to_owned();
     run_apart(async move {
-        manifest.verify(&directory)?;
+        manifest.verify(&directory).map_err(|error| {
+            Error::new(format!(
+                "{error}; a running node rewrites a damaged log from memory, so do not kill it, and repeat the backup \
+                 once `--status` finds no fault"
+            ))
+        })?;
         manifest.write(&directory)?;
         Ok(manifest)
     })

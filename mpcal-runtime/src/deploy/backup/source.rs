@@ -177,7 +177,24 @@ impl Source {
         drop(core);
         control.send(&Response::Ok(cut)).await?;
 
-        send_files(control, files).await
+        let sent = send_files(control, files).await;
+        self.scrub_logs();
+        sent
+    }
+
+    /// Makes the logs look for the damage that the coordinator may find in its copy, because only they can repair it.
+    fn scrub_logs(&self) {
+        let mut logs = Vec::from_iter(self.main_log().ok().flatten());
+        for contents in self.libraries.0.lock().values() {
+            if let Contents::Log(wal, _) = contents {
+                logs.push(wal.clone());
+            }
+        }
+
+        // After a failure, the next periodic scrub finds the damage.
+        for log in logs {
+            let _ = log.start_scrub();
+        }
     }
 
     fn describe(&self) -> Response<Description> {

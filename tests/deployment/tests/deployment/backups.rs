@@ -255,15 +255,15 @@ fn a_failed_backup_harms_neither_the_cluster_nor_an_earlier_backup() {
         )
         .await;
 
-        // The node would notice this damage only at its next start.
+        // The backup that meets damage makes the node rewrite its log.
         let intact = read("data/till-1.wal")?;
-        let overwrite = |bytes: &[u8]| {
-            let mut file = host::disk().open("data/till-1.wal".as_ref(), Access::Write)?;
-            file.write_all(bytes)
-        };
-        overwrite(&[&intact[..100], &[!intact[100]]].concat())?;
+        let mut file = host::disk().open("data/till-1.wal".as_ref(), Access::Write)?;
+        file.write_all(&[&intact[..100], &[!intact[100]]].concat())?;
         assert_failure(|_| (), "till-1.wal of `till-1` is damaged").await;
-        overwrite(&intact[..101])?;
+        sleep(SECOND).await;
+        let repaired = deployment().backup(&cluster, "repaired").await?;
+        let totals = restored_totals(&repaired, &layout(9100, "from-repaired")).await?;
+        assert_eq!(totals, [2]);
 
         drop(running.take("till-3")?);
         assert_failure(|_| (), "`till-3`").await;
