@@ -72,7 +72,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} admits peers without credentials"
-          description: Give all nodes a secret, or use TLS.
+          description: Give all nodes a secret or TLS, and remove `no_secret`.
 
       - alert: MpcalDroppedMessages
         expr: rate(mpcal_dropped_messages_total{cause!~"disconnected|unused-snapshot"}[2m]) > 0

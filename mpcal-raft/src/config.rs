@@ -108,7 +108,7 @@ impl Config {
         self
     }
 
-    /// Accepts only peers that have `secret`, and authenticates every message. By default, any peer is accepted.
+    /// Accepts only peers that have `secret`, and authenticates every message.
     ///
     /// The secret must have at least 16 bytes. Use 32 random ones.
     pub fn secret(mut self, secret: Secret) -> Self {
@@ -117,6 +117,13 @@ impl Config {
             Some(credentials) => self.also_accept(credentials),
             None => self,
         }
+    }
+
+    /// Lets the node listen beyond the loopback interface without a secret or TLS, although anyone who can reach its port
+    /// can then act as a member. By default, such a node does not start.
+    pub fn no_secret(mut self) -> Self {
+        self.mailboxes.no_secret = true;
+        self
     }
 
     /// Encrypts all connections, and accepts only peers with a valid certificate.

@@ -88,6 +88,14 @@ impl Transport {
             Port::OwnAddress | Port::Channel(..) => None,
         };
         let owns_port = !matches!(config.port, Port::Channel(..));
+        if owns_port {
+            let bound = listening.map_or_else(|| address.clone(), Address::from);
+            let remedy =
+                "call `Config::secret` or `Config::tls`, or `Config::no_secret` to admit anyone";
+            let checked = config.mailboxes.check_address(&bound, remedy).await;
+            checked.map_err(|error| Error::Invalid(error.to_string()))?;
+        }
+
         let (port, name) = match config.port {
             Port::OwnAddress => (
                 Channels::new(listen(address).await.map_err(Error::failed)?),

@@ -181,6 +181,11 @@ pub trait Host: Send + Sync + 'static {
     /// # Errors
     /// Fails if the address is in use or does not belong to this node.
     fn bind(&self, at: SocketAddr) -> Boxed<io::Result<DatagramSocket>>;
+
+    /// Returns `true` if no stranger can reach this host's ports, as in a simulation. Nodes then need no credentials.
+    fn is_isolated(&self) -> bool {
+        false
+    }
 }
 
 thread_local! {
@@ -199,6 +204,11 @@ pub(crate) fn current() -> Option<Arc<dyn Host>> {
 #[must_use]
 pub fn is_os() -> bool {
     current().is_none()
+}
+
+/// Returns `true` if no stranger can reach the current host's ports.
+pub(crate) fn is_isolated() -> bool {
+    with(|host| host.is_isolated())
 }
 
 /// Calls `f` with the `Host` that provides the current task's clock, network and disk. This is the operating system,

@@ -59,7 +59,8 @@ pub(crate) use net::signed::Signers;
 pub use net::signed::{Certificates, Signed, SigningKey, Statement, VerifyingKey};
 pub(crate) use net::wire5;
 pub(crate) use net::{
-    failure_detector::{HeartbeatAuthentication, WatchId, Watcher},
+    exposure::is_loopback,
+    failure_detector::{WatchId, Watcher},
     mailbox::{
         AnyIndex, AnyMailboxes, Control, DrainGoal, Listing, MailboxSettings, MailboxTypes, ToValue,
     },

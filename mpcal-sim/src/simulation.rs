@@ -137,6 +137,7 @@ pub struct Simulation {
     next_programs: Vec<NextProgram>,
     checks: Checks,
     names: names::Names,
+    has_strangers: bool,
     recovery_timeout: Duration,
     liveness: Option<Liveness>,
 }
@@ -298,6 +299,7 @@ impl Simulation {
             next_programs: Vec::new(),
             checks: Checks::default(),
             names: names::Names::new(),
+            has_strangers: false,
             recovery_timeout: Duration::from_secs(60),
             liveness: None,
         }
@@ -558,6 +560,12 @@ impl Simulation {
         run
     }
 
+    /// Makes the nodes demand credentials as they do on a real network. By default, simulated nodes need none.
+    pub fn assume_strangers(&mut self) -> &mut Self {
+        self.has_strangers = true;
+        self
+    }
+
     /// Generates the fault plan, starts the nodes, and polls the workload until it finishes, a check fails or the
     /// recovery timeout expires.
     async fn execute(self, workload: Workload<'_>) -> Run<()> {
@@ -571,6 +579,7 @@ impl Simulation {
             mut next_programs,
             checks,
             names: host_names,
+            has_strangers,
             recovery_timeout,
             liveness,
         } = self;
@@ -645,6 +654,7 @@ impl Simulation {
             .collect();
         let world = World::new(seeds, nodes, checks, trace);
         *world.network().names.lock() = host_names;
+        *world.network().has_strangers.lock() = has_strangers;
         world.permanent_faults().core = core;
         world.nodes().for_each(|node| world.start_node(node));
         let life = SimulatedHost::new(

@@ -406,6 +406,13 @@ impl Server {
 }
 
 async fn listen(address: &Address, settings: &ConsensusSettings) -> Result<Listener> {
+    let remedy = format!(
+        "set `secret_file` or [tls] in {}, or write `no_secret = true` there to admit anyone",
+        settings.source
+    );
+    let credentials = settings.peer_credentials();
+    credentials.check_address(address, &remedy).await?;
+
     address
         .listen()
         .await
@@ -535,6 +542,7 @@ impl Cluster {
             initial_cluster: members.collect(),
             listen_clients: Some(ports.clients.listen.clone()),
             secret: self.secret.clone(),
+            no_secret: self.no_secret,
             tls: self.tls.clone(),
             lease_reads: self.constants.lease_reads,
             keep: self.constants.keep,

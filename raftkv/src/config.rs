@@ -2,7 +2,7 @@
 //!
 //! ```toml
 //! data = "data"                      # server 1 stores its data in data/server-1
-//! secret_file = "cluster.secret"     # optional: the shared secret of servers and clients, at least 16 bytes
+//! secret_file = "cluster.secret"     # the shared secret of servers and clients; optional on loopback or with [tls]
 //! leases = true                      # optional: lease reads, which assume bounded clock drift
 //! keep = 50000                       # optional: applied log entries to retain, at least
 //! history = 10000                    # optional: past revisions to retain, at least
@@ -63,6 +63,8 @@ const MAX_COUNT: i64 = 1_000_000_000_000;
 struct Document {
     data: PathBuf,
     secret_file: Option<PathBuf>,
+    #[serde(default)]
+    no_secret: bool,
     keep: Option<i64>,
     history: Option<i64>,
     #[serde(default)]
@@ -192,6 +194,11 @@ fn read(path: &Path) -> Result<Document> {
 
 fn convert(document: Document, path: &Path, profile: EtcdProfile) -> Result<(Cluster, Network)> {
     let directory = path.parent().unwrap_or(Path::new(""));
+    ensure!(
+        !document.no_secret || document.secret_file.is_none(),
+        "{} has both `secret_file` and `no_secret`: remove one",
+        path.display()
+    );
     let secret = document
         .secret_file
         .map(|file| secret(&directory.join(file)))
@@ -254,6 +261,7 @@ fn convert(document: Document, path: &Path, profile: EtcdProfile) -> Result<(Clu
             servers,
             etcd,
             secret,
+            no_secret: document.no_secret,
             tls,
             step_log: None,
             source,
@@ -307,6 +315,7 @@ pub fn local(servers: i64, keep: i64, data: PathBuf, base_port: u16) -> Cluster 
         servers,
         etcd,
         secret: None,
+        no_secret: false,
         tls: None,
         step_log: None,
         source,

@@ -22,6 +22,8 @@ pub struct Cluster {
     pub etcd: BTreeMap<i64, SocketAddr>,
     /// The shared secret that authenticates servers and clients, or `None` to disable authentication.
     pub secret: Option<Secret>,
+    /// `true` if servers may listen for peers beyond the loopback interface without a secret or TLS.
+    pub no_secret: bool,
     /// This server's settings for mutual TLS with its peers, or `None` to disable TLS.
     pub tls: Option<Tls>,
     /// The directory for step logs, which `mpcal-build trace` reads, or `None` to record none. A server creates a new

@@ -102,6 +102,7 @@ fn cluster(seed: u64, sizes: &[usize], lease_reads: bool) -> Arc<Cluster> {
         data: "data".into(),
         servers,
         etcd: BTreeMap::new(),
+        no_secret: false,
         secret: None,
         tls: None,
         step_log: None,

@@ -6,8 +6,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use metrics::{Counter, Gauge, Histogram, Key, KeyName, Metadata, Recorder, SharedString, Unit};
-use mpcal_raft::{Config, Error, Node, ProblemKind, Replica};
+use mpcal_raft::{Config, Error, Node, ProblemKind, Replica, Secret};
 use mpcal_runtime::host;
+use mpcal_sim::simulation::{Faults, Simulation};
 use parking_lot::Mutex;
 
 use crate::cluster::{Journal, append, stop};
@@ -31,6 +32,25 @@ fn assert_reports(node: &Node, kind: ProblemKind, expected: &str) {
         matches!(&messages[..], [message] if message.contains(expected)),
         "{messages:#?}"
     );
+}
+
+#[test]
+fn a_node_beyond_loopback_needs_credentials_or_a_waiver() {
+    let mut simulation = Simulation::new(1);
+    simulation.faults(Faults::none()).assume_strangers();
+    let run = simulation.run(|_| async {
+        let config = |id, address| Config::joining(id, format!("data-{id}"), address);
+        let refused = Node::start(config(1, "10.0.0.1:7001")).await;
+        assert!(
+            matches!(refused, Err(Error::Invalid(text)) if text.contains("`Config::no_secret`"))
+        );
+
+        let secret = Secret::new("known to all of the nodes");
+        Node::start(config(2, "10.0.0.1:7002").secret(secret)).await?;
+        Node::start(config(3, "10.0.0.1:7003").no_secret()).await?;
+        Node::start(config(4, "localhost:7004")).await.map(drop)
+    });
+    run.outcome.unwrap();
 }
 
 #[test]

@@ -9,10 +9,12 @@
 //! | --- | --- |
 //! | `protocol` | the messages |
 //! | `source` | a node's side: its holds and its files |
+//! | `challenge` | the proof that a caller without credentials may read the node's files |
 //! | `coordinator` | the search for the nodes, the cut and the copying |
 //! | `manifest` | the stored description of a backup, and the verification of its files |
 //! | `restore` | the creation of a node's files from a backup |
 
+mod challenge;
 mod coordinator;
 mod manifest;
 mod protocol;
@@ -102,7 +104,8 @@ impl<M: Wiring> Deployment<M> {
     /// Writes a backup of the running `cluster` to `directory`, which must be empty or absent.
     ///
     /// The backup has the state that the nodes would recover after they all crashed at one instant during this call. The
-    /// caller need not be a node, but needs the cluster's secret or a certificate.
+    /// caller need not be a node, but needs the cluster's secret or a certificate. If the cluster has neither, its nodes
+    /// must listen on loopback, and the caller must be able to read their data directories.
     ///
     /// # Errors
     /// Fails if a node refuses, if the nodes do not all answer within [`peer_wait`](super::Settings::peer_wait), or if

@@ -15,11 +15,14 @@ use std::time::Duration;
 use super::choices::GivenValues;
 use super::error::{Error, Result, list};
 use super::model::{AnyConstants, typed};
-use crate::host::Address;
-use crate::resource::{FailureDetectorConfig, MailboxConfig};
+use crate::host::{self, Address};
+use crate::resource::{FailureDetectorConfig, MailboxConfig, is_loopback};
 use crate::step_log::StepLog;
 use crate::value::{Data, Value};
 use crate::wal::WalConfig;
+
+/// The longest time for which a starting node waits for the addresses of its own host name.
+const RESOLVE_TIME: Duration = Duration::from_secs(2);
 
 /// The description of a cluster that runs a model whose constants have the type `C`. All nodes use the same one.
 ///
@@ -48,8 +51,8 @@ pub struct NodeSpec {
     pub name: String,
     /// The address at which peers reach the node. A host name is resolved for each connection.
     pub address: Address,
-    /// The address on which the node listens. By default, this is `address` if that has an IP address or the host
-    /// `localhost`, and otherwise the port of `address` on all IPv4 interfaces.
+    /// The address on which the node listens. By default, this is `address` if that has an IP address or a name that
+    /// resolves only to loopback, and otherwise the port of `address` on all IPv4 interfaces.
     pub listen: Option<SocketAddr>,
     /// The ids of the processes that the node runs. A string also selects the model value of that name, the id that
     /// prints as the string, or else all instances of the process declaration of that name.
@@ -205,21 +208,36 @@ impl NodeSpec {
         }
     }
 
-    /// Returns the address that the node binds.
-    pub(super) fn listen_address(&self) -> SocketAddr {
-        self.listen
-            .or_else(|| self.address.socket_addr())
-            .unwrap_or_else(|| {
-                let is_local = self.address.to_string().starts_with("localhost:");
-                SocketAddr::from((
-                    if is_local {
-                        Ipv4Addr::LOCALHOST
-                    } else {
-                        Ipv4Addr::UNSPECIFIED
-                    },
-                    self.address.port(),
-                ))
-            })
+    /// Returns the address that the node binds, or `None` if that depends on a host name.
+    pub(super) fn listen_address(&self) -> Option<SocketAddr> {
+        self.listen.or_else(|| self.address.socket_addr())
+    }
+
+    /// Returns the address that the node binds. For a host name, that is loopback if the name has no other addresses,
+    /// and otherwise all IPv4 interfaces, because the name may move or resolve only later.
+    pub(super) async fn resolve_listen_address(&self) -> SocketAddr {
+        if let Some(address) = self.listen_address() {
+            return address;
+        }
+        let (host, port) = (self.address.host(), self.address.port());
+        if host.eq_ignore_ascii_case("localhost") {
+            return (Ipv4Addr::LOCALHOST, port).into();
+        }
+
+        let resolved = host::timeout(RESOLVE_TIME, self.address.resolve()).await;
+        let sockets = resolved.ok().and_then(io::Result::ok).unwrap_or_default();
+        let is_local = sockets.iter().copied().all(is_loopback);
+        let Some(socket) = sockets.into_iter().min().filter(|_| is_local) else {
+            return (Ipv4Addr::UNSPECIFIED, port).into();
+        };
+
+        // Many systems map the machine's own name to loopback, while other machines resolve it differently.
+        host::log_warning(&format!(
+            "`{host}` resolves only to loopback, so the node `{}` listens on {socket}: set `listen` if it has peers on \
+             other machines",
+            self.name
+        ));
+        socket
     }
 }
 

@@ -283,7 +283,7 @@ async fn consult_peers(core: &NodeCore, gatekeeper: &Arc<Gatekeeper>, table: &Ta
 /// Fails if another process answers as this node at its address, as the original of a cloned machine does.
 async fn check_unique(core: &NodeCore, gatekeeper: &Gatekeeper) -> Result<()> {
     let NodeSpec { name, address, .. } = core.spec();
-    if address.socket_addr() == Some(core.spec().listen_address()) {
+    if address.socket_addr().is_some() && address.socket_addr() == core.spec().listen_address() {
         return Ok(());
     }
 

@@ -24,6 +24,7 @@ mod registry;
 
 use std::collections::BTreeSet;
 use std::io;
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 pub(super) use self::directory::Directory;
@@ -91,7 +92,11 @@ enum Role {
 
 impl Membership {
     /// Gives the node a directory for its links to follow.
-    pub(super) fn attach(core: &NodeCore, constants: ConstantValues) -> Result<Self> {
+    pub(super) fn attach(
+        core: &NodeCore,
+        constants: ConstantValues,
+        listening: SocketAddr,
+    ) -> Result<Self> {
         let role = if core
             .plan
             .member_nodes(&core.placement)
@@ -99,7 +104,7 @@ impl Membership {
         {
             Role::Member
         } else {
-            check_protection(core.spec(), &core.cluster.settings)?;
+            check_protection(core.spec(), listening, &core.cluster.settings)?;
             Role::Fixed(constants)
         };
 
@@ -156,9 +161,9 @@ pub(super) fn renew_disks<'v>(
     Ok(())
 }
 
-/// Fails if other machines could join through `node` without authentication.
-fn check_protection(node: &NodeSpec, settings: &Settings) -> Result<()> {
-    let address = node.listen_address();
+/// Fails if other machines could join through `node`, which listens on `address`, without authentication.
+/// Not even `no_secret` allows that.
+fn check_protection(node: &NodeSpec, address: SocketAddr, settings: &Settings) -> Result<()> {
     if settings.is_protected() || address.ip().is_loopback() {
         return Ok(());
     }

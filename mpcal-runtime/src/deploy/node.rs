@@ -29,9 +29,7 @@ use crate::host::{self, Address, Boxed, Channels, Listener, Members};
 use crate::resource::{
     self, Delivery, FailureDetector, Input, MailboxConfig, Mailboxes, Message, Output, Peers,
 };
-use crate::resource::{
-    AnyMailboxes, DrainGoal, HeartbeatAuthentication, Monitor, SizeLimit, Tunnels,
-};
+use crate::resource::{AnyMailboxes, DrainGoal, Monitor, SizeLimit, Tunnels};
 use crate::value::{Data, Value};
 use crate::wal::Wal;
 
@@ -358,27 +356,16 @@ impl NodeCore {
         resources.connection_waits.push(wait(DrainGoal::HandedOver));
     }
 
-    /// Returns `None` if the node neither uses nor accepts a secret or TLS.
-    fn heartbeat_authentication(&self) -> Option<HeartbeatAuthentication> {
-        let settings = &self.cluster.settings;
-
-        let may_have_old_peers =
-            settings.accept_other_versions || !settings.mailboxes.compatible.is_empty();
-        settings
-            .mailboxes
-            .has_credentials()
-            .then(|| HeartbeatAuthentication::new(settings.mailboxes.clone(), may_have_old_peers))
-    }
-
     /// Starts to send heartbeats to the detectors that connect to `port`.
     pub(super) fn monitor(&self, port: &Channels) -> Monitor {
-        let config = self.cluster.settings.failure_detector;
-        match self.heartbeat_authentication() {
-            Some(authentication) => {
-                authentication.monitor(port, HEARTBEATS, self.known_nodes(), config)
-            }
-            None => Monitor::serve(port.listener(HEARTBEATS), config),
-        }
+        let settings = &self.cluster.settings;
+        Monitor::on_port(
+            port,
+            HEARTBEATS,
+            || self.known_nodes(),
+            settings.failure_detector,
+            &settings.mailboxes,
+        )
     }
 
     /// Returns the node's failure detector `name`, which watches the nodes of the processes `ids`.
@@ -391,11 +378,11 @@ impl NodeCore {
         let name = format!("the failure detector {}", self.unsharded(name));
         self.root().shared(&name, || {
             let peers = self.peers(HEARTBEATS, self.positions(ids));
-            let authenticates = self.cluster.settings.mailboxes.connects_with_credentials();
-            Ok(FailureDetector::watch_with(
+            let settings = &self.cluster.settings;
+            Ok(FailureDetector::watch_ports(
                 &peers,
-                self.cluster.settings.failure_detector,
-                self.heartbeat_authentication().filter(|_| authenticates),
+                settings.failure_detector,
+                &settings.mailboxes,
             ))
         })
     }

@@ -22,6 +22,7 @@ use super::{backup, identity};
 use crate::base::identity::Identity;
 use crate::exec::node::Node;
 use crate::host::{self, Boxed, Channels, Listener};
+use crate::resource::MailboxConfig;
 
 /// The inputs that the nodes of one start have in common.
 struct Startup<'a> {
@@ -74,7 +75,7 @@ impl Definition {
                 )));
             }
 
-            let listener = listen(&mut cluster.nodes[index]).await?;
+            let listener = listen(&mut cluster.nodes[index], &cluster.settings.mailboxes).await?;
             let startup = Startup {
                 definition: self,
                 plan,
@@ -98,7 +99,7 @@ impl Definition {
             let (plan, identity) = self.check(&cluster)?;
             let mut listeners = Vec::new();
             for (index, node) in cluster.nodes.iter_mut().enumerate() {
-                listeners.push((index, listen(node).await?));
+                listeners.push((index, listen(node, &cluster.settings.mailboxes).await?));
             }
 
             // Member nodes start last, because they wait for the fixed nodes to admit them.
@@ -212,7 +213,7 @@ impl Startup<'_> {
         };
 
         let membership = constants
-            .map(|constants| Membership::attach(&core, constants))
+            .map(|constants| Membership::attach(&core, constants, listening))
             .transpose()?;
 
         identity::guard(&core, &channels)?;
@@ -300,14 +301,17 @@ fn has_log(cluster: &AnyCluster, node: &NodeSpec) -> bool {
 }
 
 /// Binds the port of `node`, and replaces a port of 0 in its address.
-async fn listen(node: &mut NodeSpec) -> Result<Listener> {
+async fn listen(node: &mut NodeSpec, config: &MailboxConfig) -> Result<Listener> {
     // The port is the first descriptor that a node opens.
     if host::is_os() {
         host::raise_open_file_limit();
     }
 
     let name = &node.name;
-    let address = node.listen_address();
+    let address = node.resolve_listen_address().await;
+    let checked = config.check_port(address, MailboxConfig::REMEDY_IN_FILE);
+    checked.map_err(|error| Error::from(error).about(format!("the node `{name}` cannot start")))?;
+
     let listener = bind(address).await.map_err(|error| {
         let help = match error.kind() {
             io::ErrorKind::AddrNotAvailable => "set `listen` to an address of this machine",

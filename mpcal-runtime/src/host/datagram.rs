@@ -19,6 +19,9 @@ pub trait Datagrams: Send + Sync {
     /// # Errors
     /// Fails if the socket cannot receive at the moment.
     fn receive(&self) -> Boxed<io::Result<(Vec<u8>, SocketAddr)>>;
+
+    /// Returns the local address that the socket is bound to.
+    fn address(&self) -> SocketAddr;
 }
 
 /// A datagram socket: a UDP socket, or a custom host's equivalent.
@@ -41,6 +44,17 @@ impl DatagramSocket {
     /// Wraps a custom host's socket implementation.
     pub fn new(datagrams: impl Datagrams + 'static) -> Self {
         Self(OsDatagramSocket::Other(Box::new(datagrams)))
+    }
+
+    /// Returns the local address that the socket is bound to.
+    ///
+    /// # Errors
+    /// Fails if the operating system cannot report the address.
+    pub fn local_addr(&self) -> io::Result<SocketAddr> {
+        match &self.0 {
+            OsDatagramSocket::Udp(socket) => socket.local_addr(),
+            OsDatagramSocket::Other(socket) => Ok(socket.address()),
+        }
     }
 
     /// Sends a datagram to the address `to`.

@@ -163,7 +163,7 @@ impl<C: Crdt> Replica<C> {
     /// `listener` is needed if other nodes connect to this node.
     ///
     /// # Errors
-    /// Fails if the listener's address cannot be read.
+    /// Fails if the listener is beyond loopback and [lacks credentials](MailboxConfig::no_secret).
     ///
     /// # Panics
     /// Panics if called outside a tokio runtime.
@@ -179,7 +179,7 @@ impl<C: Crdt> Replica<C> {
     /// Opens a replica like [`open`](Self::open), with peers that may have names and may be added and removed later.
     ///
     /// # Errors
-    /// Fails if the listener's address cannot be read.
+    /// Fails if the listener is beyond loopback and [lacks credentials](MailboxConfig::no_secret).
     ///
     /// # Panics
     /// Panics if called outside a tokio runtime.

@@ -1,6 +1,7 @@
 //! Resources that use the network: mailboxes, calls, failure detectors and signed statements.
 
 pub(crate) mod credentials;
+pub(crate) mod exposure;
 pub(crate) mod failure_detector;
 pub(crate) mod mailbox;
 pub(crate) mod peers;

@@ -120,7 +120,7 @@ impl<K: Data> ReplicatedSet<K> {
     /// The member's state is lost when the process stops.
     ///
     /// # Errors
-    /// Fails if the listener's address cannot be read.
+    /// Fails if the listener is beyond loopback and [lacks credentials](MailboxConfig::no_secret).
     ///
     /// # Panics
     /// Panics if called outside a tokio runtime.
@@ -138,7 +138,7 @@ impl<K: Data> ReplicatedSet<K> {
     /// The members are the entries that `peers` has now. Later changes to `peers` only affect where they are reached.
     ///
     /// # Errors
-    /// Fails if the listener's address cannot be read.
+    /// Fails if the listener is beyond loopback and [lacks credentials](MailboxConfig::no_secret).
     ///
     /// # Panics
     /// Panics if called outside a tokio runtime.
@@ -493,7 +493,7 @@ impl<K: Data, T: Data> Replicated<K, T> {
     /// The initial value must be the same on all nodes.
     ///
     /// # Errors
-    /// Fails if the listener's address cannot be read.
+    /// Fails if the listener is beyond loopback and [lacks credentials](MailboxConfig::no_secret).
     ///
     /// # Panics
     /// Panics if called outside a tokio runtime.
@@ -510,7 +510,7 @@ impl<K: Data, T: Data> Replicated<K, T> {
     /// Opens a volatile variable in a set of its own; see [`ReplicatedSet::open_with_peers`].
     ///
     /// # Errors
-    /// Fails if the listener's address cannot be read.
+    /// Fails if the listener is beyond loopback and [lacks credentials](MailboxConfig::no_secret).
     ///
     /// # Panics
     /// Panics if called outside a tokio runtime.

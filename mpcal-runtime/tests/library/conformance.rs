@@ -342,8 +342,12 @@ async fn failure_detector() {
         name: "FailureDetector",
         make: async || {
             let (listener, address) = listener().await;
-            let monitor = Monitor::serve(listener, config);
-            let detector = FailureDetector::watch(&BTreeMap::from([(5, address)]), config);
+            let monitor = Monitor::serve(listener, config, &MailboxConfig::default()).unwrap();
+            let detector = FailureDetector::watch(
+                &BTreeMap::from([(5, address)]),
+                config,
+                &MailboxConfig::default(),
+            );
             ((Some(monitor), detector.clone()), detector)
         },
         index: 5,

@@ -155,6 +155,10 @@ async fn counts_after_crashes(log: &Path, file: &Path, length: usize) -> Vec<usi
             fs::copy(entry.path(), copy.path().join(entry.file_name())).unwrap();
         }
         fs::write(copy.path().join(file.file_name().unwrap()), &bytes[..end]).unwrap();
+
+        // A crash that tears these records also comes before their watermark.
+        let watermark = log.with_added_extension("flushed");
+        fs::remove_file(copy.path().join(watermark.file_name().unwrap())).unwrap();
         counts.push(
             recovered_deposits(&copy.path().join(log.file_name().unwrap()))
                 .await

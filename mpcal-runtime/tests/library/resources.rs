@@ -408,8 +408,12 @@ async fn a_dead_process_is_suspected_and_a_living_one_is_not() {
     };
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
-    let monitor = Monitor::serve(listener, config);
-    let detector = FailureDetector::watch(&BTreeMap::from([(5, address)]), config);
+    let monitor = Monitor::serve(listener, config, &MailboxConfig::default()).unwrap();
+    let detector = FailureDetector::watch(
+        &BTreeMap::from([(5, address)]),
+        config,
+        &MailboxConfig::default(),
+    );
     tokio::time::sleep(Duration::from_millis(100)).await;
     assert!(!detector.is_suspected(&5));
 
@@ -433,7 +437,7 @@ async fn a_dead_process_is_suspected_and_a_living_one_is_not() {
 
     // After a restart, the process is trusted again.
     let listener = TcpListener::bind(address).await.unwrap();
-    let _monitor = Monitor::serve(listener, config);
+    let _monitor = Monitor::serve(listener, config, &MailboxConfig::default()).unwrap();
     timeout(LIMIT, async {
         while detector.is_suspected(&5) {
             tokio::time::sleep(Duration::from_millis(5)).await;

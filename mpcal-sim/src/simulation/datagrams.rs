@@ -103,6 +103,10 @@ impl Datagrams for SimulatedDatagramSocket {
         }
     }
 
+    fn address(&self) -> SocketAddr {
+        self.address
+    }
+
     fn receive(&self) -> Boxed<io::Result<Datagram>> {
         let arrived = self.arrived.clone();
         Box::pin(async move {

@@ -122,6 +122,10 @@ impl Host for SimulatedHost {
         self.world.start() + scaled(passed, (denominator, numerator)) + Duration::from_millis(1)
     }
 
+    fn is_isolated(&self) -> bool {
+        !*self.world.network().has_strangers.lock()
+    }
+
     fn time_of_day(&self) -> SystemTime {
         SystemTime::UNIX_EPOCH + self.world.elapsed()
     }

@@ -48,6 +48,8 @@ type Packet = (Instant, Vec<u8>);
 #[derive(Default)]
 pub(super) struct Network {
     pub(super) names: Mutex<Names>,
+    /// `true` if nodes must assume that strangers can reach their ports.
+    pub(super) has_strangers: Mutex<bool>,
     pub(super) bandwidth: Mutex<Bandwidth>,
     listeners: Mutex<BTreeMap<SocketAddr, ListenerEntry>>,
     /// For each directed link, as a pair of sender and receiver, the number of active faults that block it.

@@ -109,6 +109,9 @@ impl Options {
             .collect();
         settings.initial_cluster_error = initial_cluster_error;
         settings.tls = self.peer_tls(listen.is_secure || self.text("peer-tls").is_some())?;
+
+        // As in etcd, an `http` URL asks for a port without TLS. So do the first two stages of a move to TLS.
+        settings.no_secret = !listen.is_secure || self.text("peer-tls").is_some();
         settings.secret = self
             .path("secret-file")
             .map(|path| secret(&path))

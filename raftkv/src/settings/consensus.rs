@@ -35,6 +35,8 @@ pub struct ConsensusSettings {
     pub listen_clients: Option<Address>,
     /// The shared secret that authenticates servers and the clients of raftkv's own protocol.
     pub secret: Option<Secret>,
+    /// `true` if the server may listen for peers beyond the loopback interface without a secret or TLS.
+    pub no_secret: bool,
     /// The settings for mutual TLS between servers.
     pub tls: Option<Tls>,
     /// The credentials that the server also accepts while the cluster changes them.
@@ -99,6 +101,7 @@ impl ConsensusSettings {
             listen_peers: peers,
             listen_clients: None,
             secret: None,
+            no_secret: false,
             tls: None,
             credential_change: CredentialChange::default(),
             heartbeat_interval: Duration::from_millis(50),

@@ -30,6 +30,7 @@ impl ConsensusSettings {
         let change = &self.credential_change;
         let mut config = MailboxConfig {
             secret: self.secret.clone(),
+            no_secret: self.no_secret,
             ..MailboxConfig::default()
         };
 

@@ -6,6 +6,7 @@ use std::io::Write;
 use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
+use mpcal_check::simulation::{Faults, Simulation};
 use raftkv::config::{self, Options};
 use raftkv::settings::{AutoCompaction, Settings};
 
@@ -297,6 +298,24 @@ fn the_log_explains_a_peer_of_the_previous_release_and_the_lack_of_a_leader() {
             std::thread::sleep(Duration::from_millis(10));
         }
     }
+}
+
+#[test]
+fn a_public_peer_port_needs_credentials_or_a_waiver() {
+    let start = |settings: anyhow::Result<Settings>| {
+        let mut settings = settings.unwrap();
+        settings.consensus.data = "data".into();
+        let mut simulation = Simulation::new(1);
+        simulation.faults(Faults::none()).assume_strangers();
+        let run = simulation.run(|_| async { raftkv::Server::start(&settings).await.map(drop) });
+        run.outcome.map_err(|error| error.to_string())
+    };
+
+    let public = server("10.0.0.1:1", "127.0.0.1:2", "");
+    let error = start(load(&public)).unwrap_err();
+    assert!(error.contains("write `no_secret = true`"), "{error}");
+    start(load(&format!("no_secret = true\n{public}"))).unwrap();
+    start(flags("listen-peer-urls=http://10.0.0.1:2380")).unwrap();
 }
 
 #[test]

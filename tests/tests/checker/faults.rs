@@ -257,7 +257,7 @@ fn swim_detects_the_missing_member_for_every_seed() {
                     let socket = DatagramSocket::bind(addresses[&id]).await?;
                     detectors.lock().insert(
                         id,
-                        FailureDetector::swim(socket, &id, &addresses, &SwimConfig::default()),
+                        FailureDetector::swim(socket, &id, &addresses, &SwimConfig::default())?,
                     );
                     pending::<io::Result<()>>().await
                 }

@@ -276,7 +276,7 @@ fn test_failure_detector<
     let config = FailureDetectorConfig::default;
     for id in [2, 3] {
         kit = kit.with_node(format!("the watched {id}"), move || async move {
-            let _monitor = Monitor::serve(listen(id).await?, config());
+            let _monitor = Monitor::serve(listen(id).await?, config(), &MailboxConfig::default())?;
             pending::<io::Result<()>>().await
         });
     }
@@ -284,6 +284,7 @@ fn test_failure_detector<
         Ok::<_, io::Error>(FailureDetector::watch(
             &address_book([2, 3].into_iter()),
             config(),
+            &MailboxConfig::default(),
         ))
     })
 }

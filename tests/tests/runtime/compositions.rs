@@ -363,6 +363,7 @@ async fn swim_detects_a_crashed_member() {
         round_trip: Duration::from_millis(20),
         suspicion: Duration::from_millis(150),
         secret: Some(Secret::new("sesame")),
+        ..SwimConfig::default()
     };
     let mut addresses = BTreeMap::new();
     let mut sockets = Vec::new();
@@ -371,7 +372,8 @@ async fn swim_detects_a_crashed_member() {
         addresses.insert(index, socket.local_addr().unwrap());
         sockets.push(socket);
     }
-    let start = |index: i64, socket| FailureDetector::swim(socket, &index, &addresses, &config);
+    let start =
+        |index: i64, socket| FailureDetector::swim(socket, &index, &addresses, &config).unwrap();
     let mut detectors: Vec<_> = (0..)
         .zip(sockets)
         .map(|(index, socket)| start(index, socket))
@@ -404,7 +406,7 @@ async fn swim_detects_a_crashed_member() {
         ..config.clone()
     };
     let socket = UdpSocket::bind(addresses[&(COUNT - 1)]).await.unwrap();
-    let stranger = FailureDetector::swim(socket, &(COUNT - 1), &addresses, &impostor);
+    let stranger = FailureDetector::swim(socket, &(COUNT - 1), &addresses, &impostor).unwrap();
     sleep(Duration::from_millis(400)).await;
     agree(&detectors, true).await;
     drop(stranger);

@@ -10,8 +10,8 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use mpcal_runtime::resource::{
-    AddWinsSet, CrdtConfig, Durable, FailureDetector, FailureDetectorConfig, Family, Replica,
-    Shared, Timer, link,
+    AddWinsSet, CrdtConfig, Durable, FailureDetector, FailureDetectorConfig, Family, MailboxConfig,
+    Replica, Shared, Timer, link,
 };
 use mpcal_runtime::value::Set;
 use mpcal_runtime::wal::{Wal, WalConfig};
@@ -383,7 +383,7 @@ async fn failure_detector_reads_do_not_block() {
         timeout: Duration::from_secs(30),
         ..FailureDetectorConfig::default()
     };
-    let mut detector = FailureDetector::watch(&monitors, config);
+    let mut detector = FailureDetector::watch(&monitors, config, &MailboxConfig::default());
     let mut counter = Shared::new(0);
     let start = Instant::now();
     for n in 0..1000 {

@@ -9,8 +9,10 @@ use futures_util::future::try_join_all;
 use serde::de::DeserializeOwned;
 
 use super::manifest::{self, FileWriter, Manifest, StoredFile, StoredNode};
-use super::protocol::{CHANNEL, Cut, Description, Failure, FileEntry, MAX_HOLD, Request, Response};
-use super::{Backup, Layout, names_in, of_file, run_apart};
+use super::protocol::{
+    CHANNEL, Cut, Description, Failure, FileEntry, MAX_HOLD, PROOF_NEEDED, Request, Response,
+};
+use super::{Backup, Layout, challenge, names_in, of_file, run_apart};
 use crate::deploy::error::{Error, Result};
 use crate::host::{self, Access, Address, Boxed, Warnings};
 use crate::resource::{Control, MailboxConfig};
@@ -315,8 +317,14 @@ impl Connection {
             Failure::temporary(format!("{subject} does not answer: {error}{advice}"))
         })?;
 
+        let description = match call(&mut control, &subject, &Request::Describe).await {
+            Err(failure) if failure.reason.ends_with(PROOF_NEEDED) => {
+                prove_access(&mut control, &subject, address.port()).await?
+            }
+            described => described?,
+        };
         Ok(Self {
-            description: call(&mut control, &subject, &Request::Describe).await?,
+            description,
             subject,
             control,
         })
@@ -358,6 +366,19 @@ impl Connection {
         }
         Ok(run_apart(async move { writer.finish() }).await?)
     }
+}
+
+/// Proves to the node `subject` at `port` that the caller can read its data directory, and returns its description.
+async fn prove_access(control: &mut Control, subject: &str, port: u16) -> Response<Description> {
+    let path: PathBuf = call(control, subject, &Request::Challenge).await?;
+    let proof = run_apart(async move { challenge::answer(&path, port).map_err(of_file(&path)) });
+    let proof = proof.await.map_err(|error| {
+        Failure::permanent(format!(
+            "{subject} has neither a secret nor TLS, so only a caller that can read its data directory gets its data \
+             ({error}): run the command as the node's user, or set `secret_file` in `[mailboxes]`"
+        ))
+    })?;
+    call(control, subject, &Request::Proof(proof)).await
 }
 
 /// Sends `request` to the node `subject`, and returns its answer.

@@ -19,7 +19,11 @@ pub(super) const CHANNEL: &str = "mpcal.backup";
 /// The longest time for which a node holds its flushes.
 pub(super) const MAX_HOLD: Duration = Duration::from_secs(1);
 
-/// A message of the coordinator. They come in this order.
+/// The reason with which a node answers [`Request::Describe`] if it needs a [proof](super::challenge). A coordinator that
+/// knows no challenges shows it to the operator.
+pub(super) const PROOF_NEEDED: &str = "it gives its data only to a caller that can read its data directory: use the nodes' own program";
+
+/// A message of the coordinator. They come in this order, except that a challenge follows the first.
 #[derive(Serialize, Deserialize)]
 pub(super) enum Request {
     /// A request for the node's [`Description`].
@@ -30,6 +34,10 @@ pub(super) enum Request {
     Release,
     /// A request for the next chunk of the file with this index. The answer is empty, and a frame of raw bytes follows.
     Read(usize),
+    /// A request for the path of a challenge, in reply to [`PROOF_NEEDED`].
+    Challenge,
+    /// The proof for that challenge. The answer is the node's [`Description`].
+    Proof([u8; 32]),
 }
 
 pub(super) type Response<T> = Result<T, Failure>;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, Read};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -10,13 +11,16 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 use tracing::Instrument;
 
-use super::protocol::{CHANNEL, Cut, Description, Failure, FileEntry, MAX_HOLD, Request, Response};
+use super::challenge::Challenge;
+use super::protocol::{
+    CHANNEL, Cut, Description, Failure, FileEntry, MAX_HOLD, PROOF_NEEDED, Request, Response,
+};
 use super::{CHUNK_BYTES, names_in, of_file, run_apart};
 use crate::deploy::error::{Error, Result};
 use crate::deploy::node::{NodeCore, addresses};
 use crate::deploy::{identity, membership};
 use crate::host::{self, Access, Address};
-use crate::resource::Control;
+use crate::resource::{Control, is_loopback};
 use crate::wal::{CutFile, LogEnd, Wal, WeakWal};
 
 /// The directories that a node has given to library resources, in all of its models and shards.
@@ -66,6 +70,7 @@ struct Source {
     core: Weak<NodeCore>,
     libraries: LibraryFiles,
     is_member: bool,
+    listening: SocketAddr,
     /// The current address of each process.
     addresses: Arc<Mutex<Vec<Option<Address>>>>,
     /// The time by which the members that ran before this node's start have registered again.
@@ -91,15 +96,17 @@ pub(in crate::deploy) fn serve(core: &Arc<NodeCore>) -> Result<()> {
     }
 
     let current = Arc::new(Mutex::new(addresses(&core.cluster.nodes, &core.placement)));
+    let listener = core.listener(CHANNEL)?;
     let source = Arc::new(Source {
         core: Arc::downgrade(core),
         libraries: LibraryFiles::of(core),
         is_member,
+        listening: listener.local_addr()?,
         addresses: current.clone(),
         ready_at,
     });
     let server = Control::serve(
-        core.listener(CHANNEL)?,
+        listener,
         core.known_nodes(),
         config,
         move |control, _, stage| {
@@ -159,7 +166,9 @@ impl Source {
         let Request::Describe = control.receive().await? else {
             return Err(out_of_order());
         };
-        control.send(&Response::Ok(description?)).await?;
+        let description = description?;
+        let is_authorized = self.authorize(control).await?;
+        control.send(&Response::Ok(description)).await?;
 
         let Request::Hold(limit) = control.receive().await? else {
             return Err(out_of_order());
@@ -167,6 +176,9 @@ impl Source {
         let limit = limit.min(MAX_HOLD);
         let held = host::timeout(limit, self.hold(control)).await;
         let files = held.map_err(|_| expired(limit))??;
+        if !is_authorized && !files.is_empty() {
+            return Err(Failure::temporary("it has just opened its log"));
+        }
 
         let core = self.core()?;
         let entries = files.iter().map(|file| entry(file, core.data()));
@@ -178,29 +190,62 @@ impl Source {
         control.send(&Response::Ok(cut)).await?;
 
         let sent = send_files(control, files).await;
-        self.scrub_logs();
+
+        // The coordinator may find damage in its copy, which only the node can repair. If a scrub cannot start, the next
+        // periodic one finds the damage.
+        for log in self.logs() {
+            let _ = log.start_scrub();
+        }
         sent
     }
 
-    /// Makes the logs look for the damage that the coordinator may find in its copy, because only they can repair it.
-    fn scrub_logs(&self) {
+    /// Returns the open logs of the node and of its library resources.
+    fn logs(&self) -> Vec<WeakWal> {
         let mut logs = Vec::from_iter(self.main_log().ok().flatten());
         for contents in self.libraries.0.lock().values() {
             if let Contents::Log(wal, _) = contents {
                 logs.push(wal.clone());
             }
         }
+        logs
+    }
 
-        // After a failure, the next periodic scrub finds the damage.
-        for log in logs {
-            let _ = log.start_scrub();
+    /// Makes a caller that needs no credentials prove that it can read the data directory. Returns `false`, without a
+    /// challenge, if the node stores nothing, because it may then have no such directory.
+    async fn authorize(&self, control: &mut Control) -> Response<bool> {
+        let core = self.core()?;
+        if core.cluster.settings.is_protected() || host::is_isolated() {
+            return Ok(true);
+        }
+        if self.logs().is_empty() {
+            return Ok(false);
+        }
+        let directory = core.data().to_owned();
+        let port = core.spec().address.port();
+        drop(core);
+
+        let refusal = Response::<()>::Err(Failure::permanent(PROOF_NEEDED));
+        control.send(&refusal).await?;
+        let Request::Challenge = control.receive().await? else {
+            return Err(out_of_order());
+        };
+
+        let create = async move { Challenge::create(&directory).map_err(of_file(&directory)) };
+        let challenge = run_apart(create).await?;
+        control.send(&Response::Ok(&challenge.path)).await?;
+
+        match control.receive().await? {
+            Request::Proof(proof) if challenge.accepts(port, &proof) => Ok(true),
+            _ => Err(Failure::permanent(
+                "the caller has not proved that it can read the data directory: use the cluster file with which the nodes run",
+            )),
         }
     }
 
     fn describe(&self) -> Response<Description> {
         let core = self.core()?;
-        let address = core.spec().listen_address();
-        if !core.cluster.settings.is_protected() && !address.ip().is_loopback() {
+        let address = self.listening;
+        if !core.cluster.settings.is_protected() && !is_loopback(address) {
             return Err(Failure::permanent(format!(
                 "it listens on {address}, where anyone could read its data: set `secret_file` or `tls` in `[mailboxes]`"
             )));

@@ -140,6 +140,7 @@ pub(crate) struct Settings {
     reconnect_after: Option<Duration>,
     secret_file: Option<Spanned<PathBuf>>,
     secret_epoch: Option<Spanned<u64>>,
+    no_secret: Option<Spanned<bool>>,
     allow_wire_5: bool,
     tls: Option<Spanned<TlsFiles>>,
     also_accept: Option<Spanned<AlsoAccept>>,
@@ -294,7 +295,8 @@ impl<K: Data> NodeConfig<K> {
     /// To add and remove peers later, keep the result of [`peers`](Self::peers) and pass it to the builder.
     ///
     /// # Errors
-    /// Fails if the node cannot listen on its address.
+    /// Fails if the node cannot listen on its address, or if that is beyond loopback and
+    /// [lacks credentials](MailboxConfig::no_secret).
     pub async fn builder<M: Message>(&self, model: Identity) -> io::Result<MailboxesBuilder<K, M>> {
         let builder = Mailboxes::builder(&MailboxConfig {
             model,
@@ -357,6 +359,9 @@ impl<K: Data> NodeConfig<K> {
         } else {
             (*socket).into()
         };
+        let remedy = MailboxConfig::REMEDY_IN_FILE;
+        self.mailboxes.check_address(&address, remedy).await?;
+
         let with_help = |error: io::Error| match error.kind() {
             io::ErrorKind::NotFound | io::ErrorKind::AddrNotAvailable => io::Error::new(
                 error.kind(),
@@ -423,6 +428,12 @@ impl Settings {
             .secret_epoch
             .as_ref()
             .map_or(0, |epoch| *epoch.get_ref());
+        let no_secret = self.no_secret.filter(|key| *key.get_ref());
+        if let (Some(key), Some(_)) = (&no_secret, &self.secret_file) {
+            let message = "`[mailboxes]` has both `secret_file` and `no_secret`: remove one";
+            return Err(source.error(Some(key.span()), message));
+        }
+
         let secret = read_secret(self.secret_file, self.secret_epoch, source)?;
         let has_tls = self.tls.is_some();
         #[cfg(not(feature = "tls"))]
@@ -441,6 +452,7 @@ impl Settings {
             heartbeat: self.heartbeat.unwrap_or(default.heartbeat),
             reconnect_after: self.reconnect_after.unwrap_or(default.reconnect_after),
             secret,
+            no_secret: no_secret.is_some(),
             #[cfg(feature = "tls")]
             tls,
             ..default

@@ -76,6 +76,11 @@ impl AcceptedCredentials {
         self
     }
 
+    /// Returns `true` if these peers are explicitly described as having no secret.
+    pub(super) fn waives_secret(&self) -> bool {
+        matches!(self.secret, Difference::Absent)
+    }
+
     /// Returns the TLS settings that apply to these peers on a node that connects with `own`.
     #[cfg(feature = "tls")]
     pub(super) fn tls_beside<'t>(&'t self, own: Option<&'t Tls>) -> Option<&'t Tls> {

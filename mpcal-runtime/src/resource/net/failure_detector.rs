@@ -23,6 +23,7 @@ mod swim;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
+use std::io;
 use std::net::SocketAddr;
 use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::pin::pin;
@@ -36,11 +37,12 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, WriteHalf};
 use tokio::sync::Semaphore;
 use tokio::task::{AbortHandle, JoinSet};
 
-pub(crate) use self::authentication::HeartbeatAuthentication;
+use self::authentication::{HeartbeatAuthentication, serve_authenticated};
 use self::exit::Consents;
 pub(crate) use self::exit::{WatchId, Watcher};
 #[cfg(feature = "swim")]
 pub use self::swim::SwimConfig;
+use super::mailbox::MailboxConfig;
 use super::peers::Peers;
 use crate::base::error::{Error, StepResult};
 use crate::host::{self, Address, Listener, Stream, Warnings, sleep, timeout};
@@ -84,7 +86,7 @@ impl Default for FailureDetectorConfig {
 
 /// A server that sends heartbeats to remote [`FailureDetector`]s, so that they know that this process is alive.
 ///
-/// Dropping the monitor stops the heartbeats. They are authenticated only in a [generated node](crate::deploy).
+/// Dropping the monitor stops the heartbeats.
 pub struct Monitor {
     task: AbortHandle,
     state: Arc<MonitorState>,
@@ -101,17 +103,32 @@ struct MonitorState {
 }
 
 impl Monitor {
-    /// Starts a task that sends heartbeats to every detector that connects to `listener`.
+    /// Starts a task that sends heartbeats to the detectors that connect to `listener`.
+    ///
+    /// If `credentials` has a secret or TLS of its own, the heartbeats are authenticated, and the detectors need these
+    /// credentials or [accepted ones](MailboxConfig::also_accept). Such a monitor never serves a detector without any.
+    ///
+    /// # Errors
+    /// Fails if the listener is beyond loopback and [lacks credentials](MailboxConfig::no_secret).
     ///
     /// # Panics
     /// Panics if called outside a tokio runtime.
-    #[must_use]
-    pub fn serve(listener: impl Into<Listener>, config: FailureDetectorConfig) -> Self {
+    pub fn serve(
+        listener: impl Into<Listener>,
+        config: FailureDetectorConfig,
+        credentials: &MailboxConfig,
+    ) -> io::Result<Self> {
+        let listener = listener.into();
+        credentials.check_listener(&listener)?;
+
         let state = Arc::<MonitorState>::default();
-        Self {
-            task: host::spawn(serve(listener.into(), config, state.clone())),
-            state,
-        }
+        let served = if credentials.connects_with_credentials() {
+            serve_authenticated(listener, Arc::default(), config, credentials, state.clone())
+        } else {
+            serve(listener, config, state.clone())
+        };
+        let task = host::spawn(served);
+        Ok(Self { task, state })
     }
 
     /// Tells detectors that the coming exit is not a crash, and waits until all `watches` have consented.
@@ -212,15 +229,16 @@ async fn send_heartbeats(
 /// use std::net::SocketAddr;
 ///
 /// use mpcal_runtime::host::Listener;
-/// use mpcal_runtime::resource::{FailureDetector, FailureDetectorConfig, Monitor};
+/// use mpcal_runtime::resource::{FailureDetector, FailureDetectorConfig, MailboxConfig, Monitor};
 ///
 /// # #[tokio::main(flavor = "current_thread")]
 /// # async fn main() -> std::io::Result<()> {
 /// let config = FailureDetectorConfig::default();
 /// let listener = Listener::bind(SocketAddr::from(([127, 0, 0, 1], 0))).await?;
 /// let monitors = BTreeMap::from([(1_i64, listener.local_addr()?)]);
-/// let monitor = Monitor::serve(listener, config);
-/// let detector = FailureDetector::watch(&monitors, config);
+/// let credentials = MailboxConfig::default();
+/// let monitor = Monitor::serve(listener, config, &credentials)?;
+/// let detector = FailureDetector::watch(&monitors, config, &credentials);
 /// assert!(!detector.is_suspected(&1));
 ///
 /// // Process 1 is suspected soon after its monitor stops.
@@ -287,11 +305,17 @@ impl<K: Data> Clone for FailureDetector<K> {
 impl<K: Data> FailureDetector<K> {
     /// Creates a detector that receives heartbeats from the [`Monitor`] at each of the given addresses.
     ///
+    /// If `credentials` has a secret or TLS, the detector accepts only heartbeats that are authenticated with them.
+    ///
     /// # Panics
     /// Panics if called outside a tokio runtime.
     #[must_use]
-    pub fn watch(monitors: &BTreeMap<K, SocketAddr>, config: FailureDetectorConfig) -> Self {
-        Self::watch_peers(&monitors.into(), config)
+    pub fn watch(
+        monitors: &BTreeMap<K, SocketAddr>,
+        config: FailureDetectorConfig,
+        credentials: &MailboxConfig,
+    ) -> Self {
+        Self::watch_peers(&monitors.into(), config, credentials)
     }
 
     /// Creates a detector like [`watch`](Self::watch), for monitors that may have names and may be added and removed
@@ -300,12 +324,33 @@ impl<K: Data> FailureDetector<K> {
     /// # Panics
     /// Panics if called outside a tokio runtime.
     #[must_use]
-    pub fn watch_peers(monitors: &Peers<K>, config: FailureDetectorConfig) -> Self {
-        Self::watch_with(monitors, config, None)
+    pub fn watch_peers(
+        monitors: &Peers<K>,
+        config: FailureDetectorConfig,
+        credentials: &MailboxConfig,
+    ) -> Self {
+        Self::watch_with(
+            monitors,
+            config,
+            HeartbeatAuthentication::new(credentials, None),
+        )
     }
 
-    /// Creates a detector like [`watch_peers`](Self::watch_peers), which uses `authentication` if there is one.
-    pub(crate) fn watch_with(
+    /// Creates a detector for the monitors of generated nodes, given the addresses of their plain heartbeats.
+    pub(crate) fn watch_ports(
+        monitors: &Peers<K>,
+        config: FailureDetectorConfig,
+        credentials: &MailboxConfig,
+    ) -> Self {
+        let channel = Some(authentication::CHANNEL);
+        Self::watch_with(
+            monitors,
+            config,
+            HeartbeatAuthentication::new(credentials, channel),
+        )
+    }
+
+    fn watch_with(
         monitors: &Peers<K>,
         config: FailureDetectorConfig,
         authentication: Option<HeartbeatAuthentication>,
@@ -445,12 +490,10 @@ fn watch_monitor(
                     }
                     let (stream, _) =
                         timeout(connect_limit, address.connect_from(first_address)).await??;
-                    Ok((stream, true))
+                    Ok(stream)
                 };
 
-                if let Ok((mut stream, is_plain)) = connecting.await {
-                    // Only a heartbeat tells an old node from one that was just stopping.
-                    let mut bypassed = authentication.as_ref().filter(|_| is_plain);
+                if let Ok(mut stream) = connecting.await {
                     let mut buffer = [0; 64];
                     let mut sent_consent = None;
                     while let Ok(Ok(length @ 1..)) =
@@ -459,9 +502,6 @@ fn watch_monitor(
                         has_finished = buffer[length - 1] == FINISHED;
                         has_answered.store(true, Ordering::Relaxed);
                         set(false);
-                        if let Some(authentication) = bypassed.take() {
-                            authentication.warn_of_plain(&address);
-                        }
 
                         let Some(watcher) = watcher.get() else {
                             continue;

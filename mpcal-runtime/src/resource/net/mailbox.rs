@@ -226,10 +226,13 @@ pub struct MailboxConfig {
     /// The hashes of other models that are compatible with this one. A node that runs one of these models may connect,
     /// whatever the values of its constants. It suffices that one of two nodes lists the other.
     pub compatible: Vec<u64>,
-    /// The shared secret that authenticates peers and frames. Default: `None`, which lets any peer connect.
+    /// The shared secret that authenticates peers and frames. Default: `None`.
     ///
     /// Use [`also_accept`](Self::also_accept) to change the secret of a running cluster.
     pub secret: Option<Secret>,
+    /// `true` if the node may listen beyond the loopback interface without a secret or TLS, although anyone who can reach
+    /// its port can then pose as a peer. Default: `false`, with which such mailboxes do not open.
+    pub no_secret: bool,
     /// The mutual TLS settings, which encrypt connections and admit only peers with a valid certificate. Default:
     /// `None`.
     #[cfg(feature = "tls")]
@@ -251,6 +254,7 @@ impl Default for MailboxConfig {
             model: Identity::default(),
             compatible: Vec::new(),
             secret: None,
+            no_secret: false,
             #[cfg(feature = "tls")]
             tls: None,
         }
@@ -327,8 +331,9 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
     /// Peers connect to this node through `listener`.
     ///
     /// # Errors
-    /// Fails if the listener's address cannot be read, if `local` has too many indices to fit in the handshake, or if
-    /// `config` asks for durable delivery, which needs [`durable`](Self::durable).
+    /// Fails if the listener is beyond loopback and [lacks credentials](MailboxConfig::no_secret), if `local` has too
+    /// many indices to fit in the handshake, or if `config` asks for durable delivery, which needs
+    /// [`durable`](Self::durable).
     ///
     /// # Panics
     /// Panics if called outside a tokio runtime.

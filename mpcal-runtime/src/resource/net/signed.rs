@@ -227,7 +227,7 @@ impl<K: Data, T: Data, V: Data> Signed<K, T, V> {
     /// `processes` gives the address and the public key of every process, and `topics` lists all valid topics.
     ///
     /// # Errors
-    /// Fails if the listener's address cannot be read.
+    /// Fails if the listener is beyond loopback and [lacks credentials](MailboxConfig::no_secret).
     ///
     /// # Panics
     /// Panics if called outside a tokio runtime.

@@ -328,6 +328,46 @@ fn a_node_beyond_loopback_gives_its_data_only_to_authenticated_callers() {
 }
 
 #[test]
+fn without_credentials_only_a_caller_that_can_read_the_data_gets_a_backup() {
+    let cluster = deployment().loopback(7000).unwrap();
+
+    // Each simulated node has a disk of its own, which is as closed to the workload as another user's directory.
+    let mut apart = Simulation::new(1);
+    apart.deploy_cluster(&deployment(), &cluster);
+    let run = apart
+        .assume_strangers()
+        .faults(Faults::none())
+        .run(|_| async {
+            let backup = deployment().backup(&cluster, "backup");
+            assert_fails(backup.await, "run the command as the node's user");
+            anyhow::Ok(())
+        });
+    run.outcome.unwrap();
+
+    let mut together = Simulation::new(1);
+    let run = together
+        .assume_strangers()
+        .faults(Faults::none())
+        .run(|_| async {
+            let running = deployment().start_all(&cluster).await?;
+            order(&running.nodes()[0], 2, 60 * SECOND).await?;
+            let backup = deployment().backup(&cluster, "backup").await?;
+
+            let names = host::disk().names("data".as_ref())?;
+            ensure!(
+                names
+                    .iter()
+                    .all(|name| name.to_string_lossy().contains(".wal")),
+                "{names:?}"
+            );
+            let restored = deployment().loopback(8000)?.data("restored");
+            assert_eq!(restored_totals(&backup, &restored).await?, [2]);
+            Ok(())
+        });
+    run.outcome.unwrap();
+}
+
+#[test]
 fn an_old_node_and_a_restored_cluster_leave_each_other_alone() {
     warnings_of(async {
         let layouts = [layout(7000, "data"), layout(8000, "restored")];

@@ -19,7 +19,7 @@ use crate::network::credentials::Files;
 use crate::network::tls::Authority;
 use crate::warnings::LIMIT;
 
-/// The channel of the heartbeats of release 0.1.3.
+/// The channel of the heartbeats of nodes without credentials.
 const PLAIN: &str = "mpcal.heartbeats";
 
 /// The time within which a detector makes up its mind.
@@ -87,39 +87,51 @@ fn no_node_is_suspected_during_a_change_of_credentials() {
 }
 
 #[test]
-fn plain_heartbeats_are_exchanged_only_if_a_peer_may_be_old() {
+fn a_node_with_credentials_neither_sends_nor_accepts_plain_heartbeats() {
     let (_files, tls) = Authority::new().node();
     for credentials in [with_secret("sesame"), tls] {
-        for may_be_old in [false, true] {
-            let warnings = warnings_of(async {
-                let mut cluster = cluster(&credentials)?;
-                cluster.settings.accept_other_versions = may_be_old;
-                let watcher = deployment().start(&cluster, "watcher").await?;
+        warnings_of(async {
+            let mut cluster = cluster(&credentials)?;
+            cluster.settings.accept_other_versions = true;
+            let watcher = deployment().start(&cluster, "watcher").await?;
 
-                // These stand in for the node `receiver` in release 0.1.3.
-                let config = FailureDetectorConfig::default();
-                let address = cluster.nodes[0]
-                    .address
-                    .socket_addr()
-                    .context("a host name")?;
-                let port = Channels::new(Listener::bind(address).await?);
-                let _monitor = Monitor::serve(port.listener(PLAIN), config);
-                let monitors = Peers::from_iter([(1_i64, watcher.address().channel(PLAIN))]);
-                let mut detector = FailureDetector::watch_peers(&monitors, config);
+            // These stand in for the node `receiver`, without its credentials.
+            let (config, none) = (FailureDetectorConfig::default(), MailboxConfig::default());
+            let address = cluster.nodes[0]
+                .address
+                .socket_addr()
+                .context("a host name")?;
+            let port = Channels::new(Listener::bind(address).await?);
+            let _monitor = Monitor::serve(port.listener(PLAIN), config, &none)?;
+            let monitors = Peers::from_iter([(1_i64, watcher.address().channel(PLAIN))]);
+            let mut detector = FailureDetector::watch_peers(&monitors, config, &none);
 
-                sleep(LIMIT).await;
-                assert_eq!(suspects_receiver(&watcher).await?, !may_be_old);
-                let suspects_watcher = commit(|section| detector.read(section, &1)).await.unwrap();
-                assert_eq!(suspects_watcher, !may_be_old);
-                Ok(())
-            });
-            assert_eq!(
-                warnings.contains("are not authenticated"),
-                may_be_old,
-                "{warnings}"
-            );
-        }
+            sleep(LIMIT).await;
+            assert!(suspects_receiver(&watcher).await?);
+            assert!(commit(|section| detector.read(section, &1)).await.unwrap());
+            Ok(())
+        });
     }
+}
+
+#[test]
+fn a_hand_wired_monitor_serves_only_detectors_with_its_credentials() {
+    warnings_of(async {
+        let config = FailureDetectorConfig::default();
+        let listener = Listener::bind(([127, 0, 0, 1], 0).into()).await?;
+        let monitors = [(1_i64, listener.local_addr()?)].into();
+        let _monitor = Monitor::serve(listener, config, &with_secret("sesame"))?;
+
+        let credentials = [
+            with_secret("sesame"),
+            with_secret("barley"),
+            MailboxConfig::default(),
+        ];
+        let detectors = credentials.map(|own| FailureDetector::watch(&monitors, config, &own));
+        sleep(SETTLING).await;
+        assert_eq!(detectors.map(|it| it.is_suspected(&1)), [false, true, true]);
+        Ok(())
+    });
 }
 
 #[test]

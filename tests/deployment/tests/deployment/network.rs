@@ -3,6 +3,7 @@
 mod calls;
 mod channels;
 pub(crate) mod credentials;
+mod exposure;
 mod large;
 mod local;
 mod names;

@@ -225,11 +225,21 @@ fn test_detector(budget: i64, cases: u64) -> Result<RefinementSummary, Refinemen
     let mut test = test::<FailureDetectorOverDown>(budget).cases(cases);
     for (id, address) in addresses() {
         test = test.with_node(format!("monitor {id}"), move || async move {
-            let _monitor = Monitor::serve(Listener::bind(address).await?, config);
+            let _monitor = Monitor::serve(
+                Listener::bind(address).await?,
+                config,
+                &MailboxConfig::default(),
+            )?;
             pending::<io::Result<()>>().await
         });
     }
-    test.try_nodes(move |_: i64| opened(FailureDetector::watch(&addresses(), config)))
+    test.try_nodes(move |_: i64| {
+        opened(FailureDetector::watch(
+            &addresses(),
+            config,
+            &MailboxConfig::default(),
+        ))
+    })
 }
 
 #[test]

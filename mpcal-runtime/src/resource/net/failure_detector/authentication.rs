@@ -1,114 +1,102 @@
-//! Authenticated heartbeats, which generated nodes with a secret or TLS exchange over control connections.
+//! Authenticated heartbeats, which nodes with a secret or TLS exchange over control connections.
 //!
-//! Release 0.1.3 knows only plain heartbeats, so these have a channel of their own. A cluster that may have such a node
-//! also serves the plain channel, and a detector falls back to it if a peer closes the other. A node that
-//! still admits peers without credentials serves both channels too.
+//! A generated node has a channel for each kind of heartbeat. It opens the plain one only if it admits peers without
+//! credentials, and its detectors never fall back to that one.
 
-use std::io::{self, ErrorKind};
+use std::io;
 use std::sync::Arc;
 
-use futures_util::future::{OptionFuture, join};
+use futures_util::future::{BoxFuture, OptionFuture, join};
 use tokio::sync::Semaphore;
 
 use super::{FailureDetectorConfig, Monitor, MonitorState, serve, serve_detector};
-use crate::host::{self, Address, Channels, Members, Stream, Warnings, timeout};
+use crate::host::{self, Address, Channels, Listener, Members, Stream, Warnings};
 use crate::resource::net::mailbox::{Control, MailboxConfig};
 
-/// The channel of authenticated heartbeats. No variable has this name.
-const CHANNEL: &str = "mpcal.authenticated-heartbeats";
+/// The channel of a generated node's authenticated heartbeats. No variable has this name.
+pub(super) const CHANNEL: &str = "mpcal.authenticated-heartbeats";
 
-/// The credentials of a node's heartbeats.
-pub(crate) struct HeartbeatAuthentication {
+impl Monitor {
+    /// Starts the monitor of a generated node on `port`. `known` returns the addresses of the cluster's nodes.
+    pub(crate) fn on_port(
+        port: &Channels,
+        plain_channel: &str,
+        known: impl FnOnce() -> Arc<Members>,
+        config: FailureDetectorConfig,
+        credentials: &MailboxConfig,
+    ) -> Self {
+        let state = Arc::<MonitorState>::default();
+        let authenticated = credentials.has_credentials().then(|| {
+            let listener = port.listener(CHANNEL);
+            serve_authenticated(listener, known(), config, credentials, state.clone())
+        });
+        let plain = (!credentials.is_protected())
+            .then(|| serve(port.listener(plain_channel), config, state.clone()));
+
+        let task = host::spawn(async move {
+            join(OptionFuture::from(authenticated), OptionFuture::from(plain)).await;
+        });
+        Self { task, state }
+    }
+}
+
+/// Sends heartbeats to each detector that connects to `listener` and has the `credentials`.
+pub(super) fn serve_authenticated(
+    listener: Listener,
+    known: Arc<Members>,
+    config: FailureDetectorConfig,
+    credentials: &MailboxConfig,
+    state: Arc<MonitorState>,
+) -> BoxFuture<'static, ()> {
+    listener.reserve_for(&known);
+    let slots = Arc::new(Semaphore::new(config.max_connections));
+    let credentials = credentials.clone();
+
+    let served = Control::serve(listener, known, credentials, move |control, _, stage| {
+        let slot = slots.clone().try_acquire_owned();
+        let state = state.clone();
+        Box::pin(async move {
+            let _slot = slot.map_err(io::Error::other)?;
+            stage.mark_complete();
+            serve_detector(control.into_stream(), config, &state).await;
+            Ok(())
+        })
+    });
+    Box::pin(served)
+}
+
+/// The credentials with which a detector connects.
+pub(super) struct HeartbeatAuthentication {
     config: MailboxConfig,
-    /// `true` if a peer may run release 0.1.3.
-    allows_plain: bool,
+    /// The channel that replaces the one in a monitor's address.
+    channel: Option<&'static str>,
     warnings: Warnings,
 }
 
 impl HeartbeatAuthentication {
-    pub(crate) fn new(config: MailboxConfig, allows_plain: bool) -> Self {
-        Self {
-            config,
-            allows_plain,
+    /// Returns `None` if `config` has neither a secret nor TLS to connect with.
+    pub(super) fn new(config: &MailboxConfig, channel: Option<&'static str>) -> Option<Self> {
+        config.connects_with_credentials().then(|| Self {
+            config: config.clone(),
+            channel,
             warnings: Warnings::default(),
-        }
+        })
     }
 
-    /// Starts a monitor on `port`, which also serves `plain_channel` if that is allowed.
-    pub(crate) fn monitor(
-        self,
-        port: &Channels,
-        plain_channel: &str,
-        known: Arc<Members>,
-        config: FailureDetectorConfig,
-    ) -> Monitor {
-        // This channel opens first, or a detector could take the node for an old one.
-        let listener = port.listener(CHANNEL);
-        listener.reserve_for(&known);
-
-        let state = Arc::<MonitorState>::default();
-        let plain = (self.allows_plain || !self.config.is_protected())
-            .then(|| serve(port.listener(plain_channel), config, state.clone()));
-
-        let slots = Arc::new(Semaphore::new(config.max_connections));
-        let shared = state.clone();
-        let authenticated =
-            Control::serve(listener, known, self.config, move |control, _, stage| {
-                let slot = slots.clone().try_acquire_owned();
-                let state = shared.clone();
-                Box::pin(async move {
-                    let _slot = slot.map_err(io::Error::other)?;
-                    stage.mark_complete();
-                    serve_detector(control.into_stream(), config, &state).await;
-                    Ok(())
-                })
-            });
-
-        let task = host::spawn(async move {
-            join(authenticated, OptionFuture::from(plain)).await;
-        });
-        Monitor { task, state }
-    }
-
-    /// Connects to the monitor whose plain channel is at `address`. The stream comes with `true` if it is that channel.
+    /// Connects to the monitor at `address`.
     pub(super) async fn connect(
         &self,
         address: &Address,
         first_address: usize,
-    ) -> io::Result<(Stream, bool)> {
-        let error =
-            match Control::connect_from(&address.channel(CHANNEL), first_address, &self.config)
-                .await
-            {
-                Ok(control) => return Ok((control.into_stream(), false)),
-                Err(error) => error,
-            };
+    ) -> io::Result<Stream> {
+        let target = self
+            .channel
+            .map_or_else(|| address.clone(), |channel| address.channel(channel));
 
-        let is_closed = matches!(
-            error.kind(),
-            ErrorKind::UnexpectedEof
-                | ErrorKind::ConnectionReset
-                | ErrorKind::ConnectionAborted
-                | ErrorKind::BrokenPipe
-        );
-        if !(is_closed && self.allows_plain) {
+        let connected = Control::connect_from(&target, first_address, &self.config).await;
+        connected.map(Control::into_stream).inspect_err(|error| {
             self.warnings
-                .warn_unless_down("heartbeat connection", address, true, &error);
-            return Err(error);
-        }
-
-        let (stream, _) = timeout(
-            self.config.handshake_timeout,
-            address.connect_from(first_address),
-        )
-        .await??;
-        Ok((stream, true))
-    }
-
-    /// Warns that the detector has accepted a plain heartbeat.
-    pub(super) fn warn_of_plain(&self, address: &Address) {
-        self.warnings.local(&format!(
-            "the heartbeats of {address} are not authenticated: upgrade that node, and check its secret"
-        ));
+                .warn_unless_down("heartbeat connection", address, true, error);
+        })
     }
 }

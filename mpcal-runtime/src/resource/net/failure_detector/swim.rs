@@ -8,6 +8,7 @@
 //! protocol* (2002).
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::net::SocketAddr;
 use std::num::NonZeroU32;
 use std::sync::Arc;
@@ -23,6 +24,8 @@ use tokio::time::Instant;
 
 use super::{FailureDetector, RESOLVE_TIME, Shared, Suspicions};
 use crate::host::{self, Address, DatagramSocket};
+use crate::resource::net::credentials::Secrets;
+use crate::resource::net::exposure;
 use crate::resource::net::peers::Peers;
 use crate::resource::net::secret::Secret;
 use crate::resource::net::secret::datagrams::DatagramGuard;
@@ -39,12 +42,15 @@ pub struct SwimConfig {
     pub suspicion: Duration,
     /// The cluster's shared secret. Replayed datagrams, and those without a valid MAC under this secret, are dropped.
     ///
-    /// The secret does not encrypt datagrams. Default: `None`, which accepts datagrams from any sender.
+    /// The secret does not encrypt datagrams. Default: `None`.
     ///
     /// To change the secret of a running cluster, copy the field `secret` of a `MailboxConfig` after calling
     /// [`also_accept`](crate::resource::MailboxConfig::also_accept) on it. TLS does not cover datagrams, so keep a secret
     /// here when the mailboxes replace theirs with TLS.
     pub secret: Option<Secret>,
+    /// `true` if the socket may be beyond the loopback interface without a secret, although any sender can then change
+    /// the suspicions. Default: `false`.
+    pub no_secret: bool,
 }
 
 impl Default for SwimConfig {
@@ -54,6 +60,7 @@ impl Default for SwimConfig {
             round_trip: Duration::from_millis(300),
             suspicion: Duration::from_secs(3),
             secret: None,
+            no_secret: false,
         }
     }
 }
@@ -92,15 +99,17 @@ impl<K: Data> FailureDetector<K> {
     ///
     /// A process that has not been seen within `period + suspicion` after this call is also suspected.
     ///
+    /// # Errors
+    /// Fails if the socket is beyond loopback and [lacks a secret](SwimConfig::no_secret).
+    ///
     /// # Panics
     /// Panics if called outside a tokio runtime.
-    #[must_use]
     pub fn swim(
         socket: impl Into<DatagramSocket>,
         me: &K,
         addresses: &BTreeMap<K, SocketAddr>,
         config: &SwimConfig,
-    ) -> Self {
+    ) -> io::Result<Self> {
         Self::swim_with_peers(socket, me, &addresses.into(), config)
     }
 
@@ -111,19 +120,25 @@ impl<K: Data> FailureDetector<K> {
     /// address is advertised. All other processes are suspected while the name of `me` has never resolved. If `me` is
     /// not in `peers`, the detector waits for it to be added, and suspects no listed process until then.
     ///
+    /// # Errors
+    /// Fails if the socket is beyond loopback and [lacks a secret](SwimConfig::no_secret).
+    ///
     /// # Panics
     /// Panics if called outside a tokio runtime.
-    #[must_use]
     pub fn swim_with_peers(
         socket: impl Into<DatagramSocket>,
         me: &K,
         peers: &Peers<K>,
         config: &SwimConfig,
-    ) -> Self {
+    ) -> io::Result<Self> {
         let socket = socket.into();
+        let has_secret = Secrets::of(config.secret.as_ref()).own.is_some();
+        let remedy = "set `secret` in the `SwimConfig`, or `no_secret` to admit anyone";
+        exposure::check(socket.local_addr()?, has_secret || config.no_secret, remedy)?;
+
         let me = me.clone();
         let config = config.clone();
-        Self::start(peers, |suspected| async move {
+        Ok(Self::start(peers, |suspected| async move {
             let view = View {
                 me,
                 suspected,
@@ -136,7 +151,7 @@ impl<K: Data> FailureDetector<K> {
                 run(socket, &view, &config),
             )
             .await;
-        })
+        }))
     }
 }
 

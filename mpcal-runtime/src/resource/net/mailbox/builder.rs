@@ -178,7 +178,8 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
     /// Opens the mailboxes. This call does not wait for any peer or for the resolution of its name.
     ///
     /// # Errors
-    /// Fails if the listener's address cannot be read, if there are too many local mailboxes to fit in the handshake,
+    /// Fails if the listener is beyond loopback and [lacks credentials](MailboxConfig::no_secret), if there
+    /// are too many local mailboxes to fit in the handshake,
     /// if delivery is durable and there is no log, if the log holds other data under the mailboxes' names, if there
     /// are bulk messages and delivery is not relaxed, or if sends are synchronous and delivery is not reliable.
     ///

@@ -107,12 +107,23 @@ impl Control {
         + Sync
         + 'static,
     ) {
-        let channel = listener.channel_name().unwrap_or_default();
+        let channel = listener.channel_name();
         let shared = Arc::new((channel, config, handle, Warnings::default()));
+        let (_, config, _, warnings) = &*shared;
         let mut pending = PendingHandshakes::default();
         let mut connections = JoinSet::new();
 
-        while let Ok((stream, from)) = listener.accept().await {
+        loop {
+            let (stream, from) = match listener.accept().await {
+                Ok(accepted) => accepted,
+                // A channel fails only once its port is closed.
+                Err(_) if listener.port().is_some() => return,
+                Err(error) => {
+                    warnings.cannot_accept(&listener, &error);
+                    host::sleep(config.reconnect_after).await;
+                    continue;
+                }
+            };
             let is_known = known.recognizes(from.ip());
             let known = known.clone();
             let shared = shared.clone();
@@ -121,6 +132,7 @@ impl Control {
             let served =
                 async move {
                     let (channel, config, handle, warnings) = &*shared;
+                    let channel = channel.as_deref();
                     let control =
                         match Self::accept(stream, from.ip(), &known, channel, config, &reached)
                             .await
@@ -136,7 +148,7 @@ impl Control {
                             }
                         };
                     if let Err(error) = handle(control, from, reached).await {
-                        tracing::debug!(%from, %error, %channel, "connection lost");
+                        tracing::debug!(%from, %error, channel, "connection lost");
                     }
                 };
 
@@ -150,13 +162,13 @@ impl Control {
         stream: Stream,
         from: IpAddr,
         known: &Members,
-        channel: &str,
+        channel: Option<&str>,
         config: &MailboxConfig,
         stage: &HandshakeStage,
     ) -> io::Result<Self> {
         let accepted = timeout(config.handshake_timeout, async {
             let halves = transport::accept(stream, from, known, config).await?;
-            Self::authenticate(halves, Some(channel), config, Some(stage)).await
+            Self::authenticate(halves, channel, config, Some(stage)).await
         });
         accepted.await?
     }

@@ -1,12 +1,15 @@
 //! The secrets and certificates with which a node connects and admits peers, and their problems.
 
+use std::io;
 use std::net::SocketAddr;
 
 use super::MailboxConfig;
 #[cfg(feature = "tls")]
 use super::Tls;
 use crate::health::{Problem, ProblemKind};
+use crate::host::{Address, Listener};
 use crate::resource::net::credentials::{AcceptedCredentials, Secrets};
+use crate::resource::net::exposure;
 use crate::resource::net::secret::Secret;
 
 /// One way in which a peer can be admitted.
@@ -23,6 +26,43 @@ impl Requirement<'_> {
 }
 
 impl MailboxConfig {
+    /// The remedy for a refused port, for a node that reads the table `[mailboxes]` from a file.
+    pub(crate) const REMEDY_IN_FILE: &str = "set `secret_file` or `tls` in `[mailboxes]`, or write `no_secret = true` there to admit anyone";
+
+    /// Fails if a node with these credentials must not admit peers on `listening`. The error ends in `remedy`.
+    pub(crate) fn check_port(&self, listening: SocketAddr, remedy: &str) -> io::Result<()> {
+        let [own, other] = self.requirements();
+        let accepted = self.secret.as_ref().and_then(Secret::accepted);
+        let is_other_allowed =
+            other.authenticates() || accepted.is_some_and(AcceptedCredentials::waives_secret);
+
+        let is_allowed = self.no_secret || (own.authenticates() && is_other_allowed);
+        exposure::check(listening, is_allowed, remedy)
+    }
+
+    /// Fails if a resource with these credentials must not admit peers on `listener`.
+    pub(crate) fn check_listener(&self, listener: &Listener) -> io::Result<()> {
+        let remedy = "set `secret` or `tls` in the resource's `MailboxConfig`, or `no_secret` to admit anyone";
+        self.check_port(listener.local_addr()?, remedy)
+    }
+
+    /// Checks a peer port before it is bound, as opening mailboxes does afterwards.
+    ///
+    /// # Errors
+    /// Fails with a message that ends in `remedy` if `address` lies beyond loopback and
+    /// [lacks credentials](Self::no_secret). A name that does not resolve passes, because it cannot be bound either.
+    #[doc(hidden)]
+    pub async fn check_address(&self, address: &Address, remedy: &str) -> io::Result<()> {
+        if self.no_secret || self.is_protected() {
+            return Ok(());
+        }
+
+        let sockets = address.resolve().await.unwrap_or_default();
+        sockets
+            .into_iter()
+            .try_for_each(|socket| self.check_port(socket, remedy))
+    }
+
     /// Also admits peers that have `credentials`. The node still connects with its own.
     ///
     /// A running cluster changes its credentials in three rolling restarts: each node first accepts the new ones too,
@@ -63,7 +103,7 @@ impl MailboxConfig {
     #[must_use]
     pub fn problems(&self, listening: SocketAddr) -> Vec<Problem> {
         let mut problems = Vec::new();
-        if !self.is_protected() && !listening.ip().to_canonical().is_loopback() {
+        if !self.is_protected() && !exposure::is_loopback(listening) {
             let remedy = match self.has_credentials() {
                 true => "finish the change of credentials",
                 false => "give all nodes a secret or certificates",
@@ -122,7 +162,7 @@ impl MailboxConfig {
 
     /// Warns, now and after each renewal, if peers will refuse the certificate of the node at `address`.
     #[cfg(all(feature = "deploy", feature = "tls"))]
-    pub(crate) fn check_certificate(&self, address: &crate::host::Address) {
+    pub(crate) fn check_certificate(&self, address: &Address) {
         if let Some(tls) = self.accepting_tls() {
             tls.check_as_node(address);
         }

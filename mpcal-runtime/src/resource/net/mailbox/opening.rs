@@ -197,6 +197,10 @@ impl MailboxSettings {
 
     /// Opens the mailboxes, without waiting for any peer.
     pub(crate) fn open(mut self) -> io::Result<Arc<AnyMailboxes>> {
+        if let Some(listener) = &self.listener {
+            self.config.check_listener(listener)?;
+        }
+
         self.upgrades.gate = self.listener.as_ref().and_then(Listener::gate);
         let port = self.listener.as_ref().and_then(Listener::port);
 

@@ -186,17 +186,18 @@ fn a_half_open_inbound_connection_does_not_capture_messages() {
 #[test]
 fn a_detector_follows_names_and_the_address_book() {
     let mut simulation = calm(1);
-    let monitor =
-        |at| async move { Monitor::serve(listen(at).await, FailureDetectorConfig::default()) };
-    vanishing(&mut simulation, 5 * SECOND, || async {
-        Monitor::serve(
-            listen("10.0.0.2:7000").await,
-            FailureDetectorConfig::default(),
-        )
-    });
+    async fn monitor(at: &str) -> Monitor {
+        let config = FailureDetectorConfig::default();
+        Monitor::serve(listen(at).await, config, &MailboxConfig::default()).unwrap()
+    }
+    vanishing(&mut simulation, 5 * SECOND, || monitor("10.0.0.2:7000"));
     run(&mut simulation, |world| async move {
         let peers = book(&[(2, "two:7000")]);
-        let mut detector = FailureDetector::watch_peers(&peers, FailureDetectorConfig::default());
+        let mut detector = FailureDetector::watch_peers(
+            &peers,
+            FailureDetectorConfig::default(),
+            &MailboxConfig::default(),
+        );
         until(SECOND, || detector.is_suspected(&2)).await?;
         world.bind_name("two", [OLD]);
         until(SECOND, || !detector.is_suspected(&2)).await?;
@@ -219,7 +220,7 @@ fn a_detector_follows_names_and_the_address_book() {
 fn swim_follows_names_and_the_address_book() {
     async fn member(me: i64, at: &str, peers: &Peers<i64>) -> FailureDetector<i64> {
         let socket = DatagramSocket::bind(at.parse().unwrap()).await.unwrap();
-        FailureDetector::swim_with_peers(socket, &me, peers, &SwimConfig::default())
+        FailureDetector::swim_with_peers(socket, &me, peers, &SwimConfig::default()).unwrap()
     }
     run(
         calm(1).bind_name("one", [[10, 0, 0, 1]]),
