@@ -46,6 +46,7 @@ mod route;
 mod run;
 mod rust;
 mod scenario;
+mod secret;
 mod tla;
 mod tlc;
 mod trace;

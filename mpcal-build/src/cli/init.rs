@@ -9,7 +9,7 @@ use self::template::Template;
 use super::files::print;
 use super::origin::Origin;
 use super::report::{PathError, path_error};
-use super::{Exit, MessageFormat};
+use super::{Exit, MessageFormat, secret};
 
 /// Create a crate with an example model that is ready to check and run.
 ///
@@ -71,7 +71,7 @@ impl Init {
                 .and_then(|()| fs::write(&path, text));
             written.map_err(|e| path_error(&path, e.to_string()))?;
         }
-        Ok(())
+        secret::create(&self.directory)
     }
 }
 

@@ -112,6 +112,34 @@ fn a_node_keeps_its_data_across_kill_and_restart() {
 }
 
 #[test]
+fn init_and_run_generate_private_secrets() {
+    let directory = directory(&[]);
+    let read = |name: &str| fs::read_to_string(directory.path().join(name)).unwrap();
+    let run = || {
+        let mut session = Session::start(directory.path(), "--program NODE --data state");
+        session.input("quit").ends_with(0);
+        read("state/secret")
+    };
+    assert_eq!(run(), run());
+    let file: toml::Table = read("state/mpcal-run.toml").parse().unwrap();
+    assert_eq!(
+        read(file["mailboxes"]["secret_file"].as_str().unwrap()),
+        read("state/secret")
+    );
+
+    mpcal_build("init").arg("new").run_in(directory.path());
+    assert!(read("new/.gitignore").contains("\n/secret\n"));
+    assert_ne!(read("new/secret"), read("state/secret"));
+    for name in ["new/secret", "state/secret"] {
+        let metadata = directory.path().join(name).metadata().unwrap();
+        assert_eq!(
+            (metadata.len(), metadata.permissions().mode() & 0o777),
+            (65, 0o600)
+        );
+    }
+}
+
+#[test]
 fn the_run_ends_with_its_last_node_and_reports_a_failure() {
     for (request, code, report) in [
         ("finish", 0, "all nodes have finished"),

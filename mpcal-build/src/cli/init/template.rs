@@ -3,6 +3,7 @@
 use clap::ValueEnum;
 
 use crate::cli::origin::Origin;
+use crate::cli::secret;
 
 /// The example that a new crate starts from.
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -65,7 +66,10 @@ impl Template {
                 format!(include_str!("build.rs.txt"), self.model()),
             ),
             ("src/main.rs".to_owned(), main.to_owned()),
-            (".gitignore".to_owned(), "target\nstates\ndata\n".to_owned()),
+            (
+                ".gitignore".to_owned(),
+                format!("target\nstates\ndata\n/{}\n", secret::FILE_NAME),
+            ),
         ];
         if self == Self::Counter {
             files.push((

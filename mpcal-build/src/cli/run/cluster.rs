@@ -9,7 +9,10 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use toml_writer::ToTomlValue;
+
 use crate::cli::report::{PathError, path_error};
+use crate::cli::secret;
 
 /// The name of the generated cluster file in the data directory.
 const GENERATED: &str = "mpcal-run.toml";
@@ -104,7 +107,8 @@ pub(super) struct Node {
 }
 
 impl Cluster {
-    /// Creates the data directory. Without a `file`, also writes a cluster file for free loopback ports into it.
+    /// Creates the data directory. Without a `file`, also writes a secret and a cluster file for free loopback ports
+    /// into it.
     pub(super) fn prepare(
         program: PathBuf,
         file: Option<File>,
@@ -120,7 +124,8 @@ impl Cluster {
                 let (text, nodes) = on_free_ports(&program)?;
                 let data = data_directory(data)?;
                 let path = data.join(GENERATED);
-                let lock = write_locked(&path, &text)?;
+                let lock = write_locked(&path, &with_secret(&text, &data))?;
+                secret::create(&data)?;
                 (File { path, nodes }, Some(data), Some(lock))
             }
         };
@@ -154,6 +159,19 @@ impl Cluster {
         }
         command
     }
+}
+
+/// Makes the `text` of a printed cluster file name the secret in the directory `data`. Without one, every local user could
+/// pose as a peer. The path is absolute, so that a copy of the file works too.
+fn with_secret(text: &str, data: &Path) -> String {
+    let is_printed_secret = |line: &str| line == "[mailboxes]" || line.starts_with("secret_file =");
+    let kept = text.lines().filter(|line| !is_printed_secret(line));
+    let kept: String = kept.flat_map(|line| [line, "\n"]).collect();
+
+    let path = std::path::absolute(data.join(secret::FILE_NAME)).ok();
+    let path = path.as_deref().and_then(Path::to_str);
+    let path = path.unwrap_or(secret::FILE_NAME).to_toml_value();
+    format!("{kept}\n[mailboxes]\nsecret_file = {path}\n")
 }
 
 /// Creates the directory `named`, or else a temporary directory that outlives this process.

@@ -428,8 +428,21 @@ pub(in crate::deploy) fn print(
         model.name, constants.0
     );
     text += &initial_table(choices);
+    text += &credentials_table();
     text.extend(cluster.nodes.iter().map(node_table));
     Ok(text)
+}
+
+/// Formats `[mailboxes]` with the secret that `mpcal-build init` has put into the working directory. If there is none, the
+/// table is a comment that says how to create one.
+fn credentials_table() -> String {
+    let table = "[mailboxes]\nsecret_file = \"secret\"\n";
+    if host::disk().exists(Path::new("secret")).unwrap_or(false) {
+        return format!("\n{table}");
+    }
+
+    let advice = "Beyond loopback, nodes need a secret. Create one with `(umask 077; openssl rand -hex 32 > secret)`.";
+    format!("\n{}", commented(&format!("{advice}\n{table}")))
 }
 
 /// Formats `[initial]`, unless there are no choices. The entries are comments, so that they follow the constants.

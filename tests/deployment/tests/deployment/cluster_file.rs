@@ -130,6 +130,19 @@ mod program {
     }
 
     #[tokio::test]
+    async fn the_printed_cluster_uses_the_secret_in_the_working_directory() -> Result<()> {
+        let directory = tempfile::tempdir()?;
+        std::fs::write(directory.path().join("secret"), "known to all of the nodes")?;
+        let mut command = Command::new(PROGRAM);
+        command.arg("--print-cluster").current_dir(&directory);
+        let printed = String::from_utf8(command.output().await?.stdout)?;
+
+        let cluster = locks::deployment().parse(&printed, directory.path().join("cluster.toml"))?;
+        assert!(cluster.settings.mailboxes.secret.is_some());
+        Ok(())
+    }
+
+    #[tokio::test]
     async fn all_nodes_run_in_one_process_with_a_console() -> Result<()> {
         let mut program = Program::start(Command::new(PROGRAM).arg("--temporary")).await?;
         assert_eq!(program.ask("2 \"acquire\"").await?, "2 \"granted\"");
