@@ -159,9 +159,10 @@ trait CompactingStorage: Storage {
         Ok(())
     }
 
-    /// Fails if the appended records are no longer where recovery would look for them.
-    fn check_presence(&mut self) -> io::Result<()> {
-        Ok(())
+    /// Fails if the appended records are no longer where recovery would look for them. Returns `false` if the
+    /// check has met damage.
+    fn check_presence(&mut self) -> io::Result<bool> {
+        Ok(true)
     }
 
     /// Starts a compaction if one was requested or enough records have accumulated. Everything appended so far must

@@ -167,7 +167,7 @@ impl LogEnd {
 /// Fails unless `file` is a file of a log whose snapshot, and whose records up to the position `last`, are intact.
 pub(crate) fn check_records(file: Box<dyn DiskFile>, last: u64) -> io::Result<()> {
     let length = file.length()?;
-    LogReader::new(file, length).check_until(last)
+    LogReader::new(file, length).check_until(last, 0)
 }
 
 #[cfg(test)]

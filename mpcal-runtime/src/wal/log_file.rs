@@ -298,7 +298,7 @@ impl CompactingStorage for LogFile {
             .map_or(Ok(()), |file| file.advance(&self.active.header, position))
     }
 
-    fn check_presence(&mut self) -> io::Result<()> {
+    fn check_presence(&mut self) -> io::Result<bool> {
         self.presence.check(&self.active)
     }
 

@@ -4,7 +4,9 @@
 //! restart can read. The writer therefore looks its files up by name twice a second, and when it closes.
 //!
 //! A file that is overwritten in place keeps its inode, and the next append restores its length and its end. The lost
-//! range ends where an earlier append ended, so the check also reads back the ends of appends since the previous check.
+//! range ends where an earlier append ended, so the check also reads back the end that the previous check saw, and a
+//! sample of the later ones. Only a copy from milliseconds before can escape the sample. A [scrub](super::scrub) repairs
+//! that loss, as it does other damage.
 
 use std::io::{self, Read, SeekFrom};
 use std::path::{Path, PathBuf};
@@ -14,7 +16,7 @@ use std::time::Duration;
 
 use super::WalInner;
 use super::files::{ActiveSegment, LogFiles};
-use super::record::{FILE_HEADER_LEN, FileHeader};
+use super::record::{FILE_HEADER_LEN, FileHeader, is_zero};
 use crate::host::{self, Access, DiskFile};
 
 /// The number of bytes at the end of an append that are read back. They cover the header of a flush marker.
@@ -38,6 +40,16 @@ impl Tail {
         file.read_exact(&mut bytes)?;
         Ok(Self { end, bytes })
     }
+}
+
+/// The state of the file to which records are appended.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Condition {
+    Intact,
+    /// Some of the file's bytes have changed.
+    Damaged,
+    /// The path names another file, or the file has been truncated or overwritten by a copy.
+    Replaced,
 }
 
 /// The expected location and end of a log's files.
@@ -116,35 +128,48 @@ impl Presence {
         }
     }
 
-    /// Fails if recovery would not find the records that have been appended to `active`.
-    pub(super) fn check(&mut self, active: &ActiveSegment) -> io::Result<()> {
+    /// Fails if the file `active`, or one before it, is gone. Returns `false` if it is in place, but damaged.
+    pub(super) fn check(&mut self, active: &ActiveSegment) -> io::Result<bool> {
+        let mut is_intact = true;
         require(&self.path_of(active), |path| {
-            let is_active = self.is_active(path, active)?;
+            let condition = self.inspect(path, active)?;
 
             // After an error, the next check covers this interval too.
             self.start_interval();
-            Ok(is_active)
+            is_intact = condition == Condition::Intact;
+            Ok(condition != Condition::Replaced)
         })?;
 
-        if self.is_first_active {
-            return Ok(());
+        if !self.is_first_active {
+            require(self.files.first(), |_| self.leads_to(&active.header))?;
         }
-        require(self.files.first(), |_| self.leads_to(&active.header))
+        Ok(is_intact)
     }
 
-    /// Returns `true` if `path` names the open file `active`, and that has not been overwritten.
-    fn is_active(&self, path: &Path, active: &ActiveSegment) -> io::Result<bool> {
+    /// Compares the file at `path` with what was written to the open file `active`.
+    fn inspect(&self, path: &Path, active: &ActiveSegment) -> io::Result<Condition> {
         let mut file = self.files.disk.open(path, Access::Read)?;
         if file.id()? != active.file.id()? || file.length()? < active.length {
-            return Ok(false);
+            return Ok(Condition::Replaced);
         }
 
+        let mut header = [0; FILE_HEADER_LEN];
+        file.read_exact(&mut header)?;
+        let mut condition = match FileHeader::read(&header) {
+            Ok(header) if header == active.header => Condition::Intact,
+            Err(_) if !is_zero(&header) => Condition::Damaged,
+            Ok(_) | Err(_) => return Ok(Condition::Replaced),
+        };
+
         for tail in self.earlier.iter().chain(&self.last) {
-            if Tail::read(&mut *file, tail.end)?.bytes != tail.bytes {
-                return Ok(false);
+            match Tail::read(&mut *file, tail.end)?.bytes {
+                bytes if bytes == tail.bytes => {}
+                // An older copy has nothing here, and a later append leaves a hole.
+                bytes if is_zero(&bytes) => return Ok(Condition::Replaced),
+                _ => condition = Condition::Damaged,
             }
         }
-        Ok(true)
+        Ok(condition)
     }
 
     /// Returns `true` if the first file belongs to this log, and all segments between it and `active` exist.
@@ -295,6 +320,9 @@ mod tests {
             write(&wal, 1).await;
             let old = fs::read(&path).unwrap();
             write(&wal, 2).await;
+
+            // The copy is older than the last check, so the result does not depend on the sample of later appends.
+            wal.0.is_check_due.store(true, Ordering::Release);
             write(&wal, 3).await;
             if is_restarted {
                 wal.close().await.unwrap();

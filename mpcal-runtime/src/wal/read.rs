@@ -156,12 +156,13 @@ impl<R: Read> LogReader<R> {
         Ok(Ok((head, total_length)))
     }
 
-    /// Reads the file from its start, and fails unless its snapshot and its records up to the position `last` are valid.
-    pub(super) fn check_until(&mut self, last: u64) -> io::Result<()> {
+    /// Reads the file from its start, and fails unless its snapshot and its records up to the position `last` and
+    /// the byte offset `end` are valid.
+    pub(super) fn check_until(&mut self, last: u64, end: u64) -> io::Result<()> {
         let header = self.header()?;
         let snapshot_end = FILE_HEADER_LEN as u64 + header.snapshot_length;
         let mut position = header.after;
-        while self.at < snapshot_end || position < last {
+        while self.at < snapshot_end.max(end) || position < last {
             let at = self.at;
             let is_snapshot = at < snapshot_end;
             match self.record(header.nonce)? {

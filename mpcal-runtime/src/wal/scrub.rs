@@ -11,8 +11,9 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use super::cut::{CutFile, FlushHold, LogEnd, check_records};
+use super::cut::{CutFile, FlushHold, LogEnd};
 use super::files::{is_shortage, with_path};
+use super::read::LogReader;
 use super::{CompactingStorage, WalInner};
 use crate::host;
 
@@ -35,6 +36,13 @@ impl Scrubbing {
     /// Schedules the next periodic scrub, given the duration of the last one.
     pub(super) fn schedule(&self, duration: Duration) {
         *self.due_at.lock() = Some(host::after(MIN_INTERVAL.max(duration * PAUSE_FACTOR)));
+    }
+
+    /// Makes the next periodic scrub due now, unless one is running.
+    pub(super) fn bring_forward(&self) {
+        if let Some(due_at) = &mut *self.due_at.lock() {
+            *due_at = host::now();
+        }
     }
 }
 
@@ -123,10 +131,14 @@ impl WalInner {
 }
 
 fn verify(files: Vec<CutFile>) -> io::Result<()> {
-    for cut in files {
-        if let Some(last) = cut.last_record {
-            check_records(cut.file, last).map_err(with_path(&cut.path))?;
-        }
+    let count = files.len();
+    for (index, cut) in files.into_iter().enumerate() {
+        // The last file may end in a flush marker, which lies beyond the flushed position. The others end in zeros.
+        let end = if index + 1 == count { cut.length } else { 0 };
+        let last = cut.last_record.unwrap_or_default();
+
+        let checked = LogReader::new(cut.file, cut.length).check_until(last, end);
+        checked.map_err(with_path(&cut.path))?;
     }
     Ok(())
 }
@@ -146,12 +158,15 @@ mod tests {
     use super::*;
     use crate::health::ProblemKind;
     use crate::resource::Durable;
-    use crate::wal::record::{FILE_HEADER_LEN, RECORD_HEADER_LEN};
     use crate::wal::{Wal, WalConfig};
     use crate::{MappingMacro, atomically};
 
-    /// Opens a log in which `x` has the value 3, and flips a bit of its first record.
-    async fn damaged_log(path: &Path) -> (Wal, Durable<i64>) {
+    /// Offsets in the file header, at the start of the first record, in its body, and in the last flush marker.
+    const OFFSETS: [i64; 4] = [30, 64, 96, -1];
+
+    /// Opens a log in which `x` has the value 3, and flips a bit at the byte `offset`, which counts from the end of the
+    /// records if it is negative.
+    async fn damaged_log(path: &Path, offset: i64) -> (Wal, Durable<i64>) {
         let wal = Wal::open(path, &WalConfig::default()).unwrap();
         let mut variable = Durable::new(&wal, "x", 0).unwrap();
         for value in 1..=3 {
@@ -160,7 +175,10 @@ mod tests {
             wal.sync().await.unwrap();
         }
 
-        let offset = FILE_HEADER_LEN + RECORD_HEADER_LEN;
+        // The hold waits for the last flush marker.
+        let hold = wal.downgrade().hold().unwrap();
+        let length = hold.end().await.unwrap().open().unwrap()[0].length;
+        let offset = offset.rem_euclid(length as i64) as usize;
         let flipped = fs::read(path).unwrap()[offset] ^ 1;
         let mut file = File::options().write(true).open(path).unwrap();
         file.seek(SeekFrom::Start(offset as u64)).unwrap();
@@ -184,37 +202,38 @@ mod tests {
 
     #[tokio::test]
     async fn a_running_log_finds_and_repairs_damage() {
-        let directory = tempfile::tempdir().unwrap();
-        let path = directory.path().join("n.wal");
-        let (wal, _variable) = damaged_log(&path).await;
-        value_after_crash(&path).unwrap_err();
+        let repair = async |offset| {
+            let directory = tempfile::tempdir().unwrap();
+            let path = directory.path().join("n.wal");
+            let (wal, _variable) = damaged_log(&path, offset).await;
 
-        *wal.0.scrubbing.due_at.lock() = Some(host::now());
-        let is_rescheduled = || {
-            let due_at = *wal.0.scrubbing.due_at.lock();
-            due_at.is_some_and(|at| at > host::now())
-        };
-        let scrubbed = async {
-            while !is_rescheduled() {
-                host::sleep(Duration::from_millis(10)).await;
+            // The check of the log's presence meets the damage at the other offsets.
+            if offset == OFFSETS[1] {
+                wal.0.scrubbing.bring_forward();
             }
+            let repaired = async {
+                while value_after_crash(&path).ok() != Some(3) || !wal.problems().is_empty() {
+                    host::sleep(Duration::from_millis(50)).await;
+                }
+            };
+            host::timeout(MIN_INTERVAL / 2, repaired).await.unwrap();
         };
-        host::timeout(MIN_INTERVAL, scrubbed).await.unwrap();
-
-        assert_eq!(value_after_crash(&path).unwrap(), 3);
-        assert_eq!(wal.problems(), []);
+        futures_util::future::join_all(OFFSETS.map(repair)).await;
     }
 
     #[tokio::test]
     async fn closing_a_damaged_log_repairs_it() {
-        for is_variable_open in [true, false] {
-            let directory = tempfile::tempdir().unwrap();
-            let path = directory.path().join("n.wal");
-            let (wal, variable) = damaged_log(&path).await;
+        for offset in OFFSETS {
+            for is_variable_open in [true, false] {
+                let directory = tempfile::tempdir().unwrap();
+                let path = directory.path().join("n.wal");
+                let (wal, variable) = damaged_log(&path, offset).await;
+                value_after_crash(&path).unwrap_err();
 
-            let _variable = is_variable_open.then_some(variable);
-            wal.close().await.unwrap();
-            assert_eq!(stored_value(&path).unwrap(), 3);
+                let _variable = is_variable_open.then_some(variable);
+                wal.close().await.unwrap();
+                assert_eq!(stored_value(&path).unwrap(), 3);
+            }
         }
     }
 
@@ -222,7 +241,7 @@ mod tests {
     async fn damage_is_a_problem_until_a_rewrite_succeeds() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("n.wal");
-        let (wal, _variable) = damaged_log(&path).await;
+        let (wal, _variable) = damaged_log(&path, OFFSETS[1]).await;
 
         // The snapshot cannot be created.
         let obstacle = path.with_extension("wal.new");

@@ -186,7 +186,7 @@ impl WalInner {
 
             // The caller of `close` is about to report that all records are on disk.
             if !self.failed.load(Ordering::Acquire) && host::is_os() {
-                let mut checked = writer.storage.check_presence();
+                let mut checked = writer.storage.check_presence().map(drop);
 
                 // A log that was merely dropped is still marked as usable, and its owner may reopen it at once.
                 if !self.usable.load(Ordering::Acquire) {
@@ -234,7 +234,10 @@ impl WalInner {
         if let Some(mut writer) = writer {
             self.is_check_due.store(false, Ordering::Release);
             let checked = writer.storage.check_presence();
-            self.finish_write(writer, checked);
+            if let Ok(false) = checked {
+                self.scrubbing.bring_forward();
+            }
+            self.finish_write(writer, checked.map(drop));
         }
     }
 
