@@ -282,6 +282,8 @@ IsFew(fresh) ==
 IsHeldBack(snapshot, log, fresh, applied, change) ==
   IsFew(fresh) /\ change <= applied /\ applied < Last(snapshot, log)
 
+\* @typeAlias: snapshot = { index: Int, machine: m, from: Int, term: Int, end: Int, configuration: $configuration };
+\* @type: $snapshot;
 NoSnapshot ==
   [index |-> 0, machine |-> NewMachine, from |-> 0, term |-> 0, end |-> 0, configuration |-> NoConfiguration]
 

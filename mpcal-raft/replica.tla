@@ -25,6 +25,8 @@ Nobody == 0
 NoRequest == [client |-> 0, number |-> 0, command |-> [reads |-> FALSE, payloads |-> <<>>]]
 
 \* The index and the offset of the last applied entry, and the batch of entries that it ended.
+\* @typeAlias: machine = { index: Int, end: Int, batch: Seq(e) };
+\* @type: $machine;
 NewMachine == [index |-> 0, end |-> 0, batch |-> <<>>]
 ApplyAll(machine, index, entries) ==
   [index |-> index + Len(entries) - 1, end |-> entries[Len(entries)].end, batch |-> entries]

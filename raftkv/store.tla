@@ -155,6 +155,8 @@ IsMet(keys, condition) ==
   IN IF DOMAIN found = {} THEN Satisfies(Absent, condition)
      ELSE \A key \in DOMAIN found : Satisfies(found[key], condition)
 
+\* @typeAlias: condition = { from: BLOB, to: BLOB, part: p, relation: r, value: BLOB, number: Int };
+\* @type: (k, Seq($condition)) => Bool;
 AreMet(keys, conditions) == \A i \in 1..Len(conditions) : IsMet(keys, conditions[i])
 
 \* The keys on which the conditions of `command` depend. A command that revokes a lease unless that has keys in some
@@ -381,6 +383,9 @@ NoCommand ==
 
 \* The outcome of a command: `met` if its conditions held, and `nested` the same for each nested transaction, the reason
 \* why it was not applied, the resulting revision, the result of each action, and the size of the results.
+\* @typeAlias: outcome =
+\*   { met: Bool, nested: Seq(Bool), failure: f, revision: Int, results: Seq($actionResult), size: Int };
+\* @type: $outcome;
 NoOutcome == [met |-> FALSE, nested |-> <<>>, failure |-> Refused, revision |-> 0, results |-> <<>>, size |-> 0]
 
 \* Runs a command, and returns the new store and the command's outcome. All conditions and preconditions refer to the
@@ -407,6 +412,9 @@ Run(store, command) ==
 \* younger one began. A command applied before index `forgotten` may belong to an evicted session. `bulky` lists the
 \* large outcomes from the oldest on, and `bulk` is the sum of their sizes.
 NoSessions == [client \in {} |-> [number |-> 0, outcome |-> NoOutcome]]
+\* @typeAlias: machine =
+\*   { store: $store, younger: Int -> s, older: Int -> s, since: Int, forgotten: Int, bulky: Seq(b), bulk: Int };
+\* @type: $machine;
 NewMachine ==
   [store |-> NewStore, younger |-> NoSessions, older |-> NoSessions, since |-> 0, forgotten |-> 0, bulky |-> <<>>,
    bulk |-> 0]

@@ -36,17 +36,6 @@ const ALWAYS_UNTYPED: [&str; 6] = [
     "variants",
 ];
 
-/// The fixtures in `models` that keep edition 1 even without `cfg(nightly)`. Tests name the types or compare the code of
-/// `macros`, `merge_if` and `optional`, and the others are a sample.
-const ALWAYS_EDITION_1: [&str; 6] = [
-    "macros",
-    "merge_if",
-    "narrowed",
-    "optional",
-    "procedures",
-    "widened",
-];
-
 fn main() {
     println!("cargo::rustc-check-cfg=cfg(nightly)");
     println!("cargo::rerun-if-env-changed=MPCAL_NIGHTLY");
@@ -58,10 +47,7 @@ fn main() {
         println!("cargo::rerun-if-changed=fixtures/{folder}");
         Fixture::all(folder)
     });
-    for fixture in &models {
-        compile_fixture(fixture, &copy_in_edition(fixture));
-    }
-    for fixture in &larger {
+    for fixture in models.iter().chain(&larger) {
         compile_fixture(fixture, &fixture.path);
     }
     write(
@@ -194,33 +180,6 @@ fn compile_differences() {
             .unwrap()
             .rust,
     );
-}
-
-/// Copies a fixture and its configuration to `OUT_DIR`, and returns the path of the model.
-///
-/// Users are taught edition 2, so the copy selects it. Under `cfg(nightly)` the fixture keeps its own edition.
-fn copy_in_edition(fixture: &Fixture) -> PathBuf {
-    let Fixture { name, text, .. } = fixture;
-    let keeps_edition =
-        is_nightly() || ALWAYS_EDITION_1.contains(&name.as_str()) || text.contains("@edition:");
-    let annotation = if keeps_edition {
-        ""
-    } else {
-        "\\* @edition: 2;\n"
-    };
-
-    // A directory for each fixture keeps the configuration of an earlier build from being found.
-    let out = std::env::var("OUT_DIR").expect("cargo sets OUT_DIR");
-    let directory = Path::new(&out).join("models").join(name);
-    let _ = fs::remove_dir_all(&directory);
-    fs::create_dir_all(&directory).expect("a directory can be made");
-
-    let copy = directory.join(format!("{name}.tla"));
-    fs::write(&copy, format!("{annotation}{text}")).expect("a file can be written");
-    if let Some(configuration) = fixture.configuration() {
-        fs::copy(configuration, copy.with_extension("cfg")).expect("a file can be copied");
-    }
-    copy
 }
 
 /// Compiles the model `path` of a fixture with inferred types, and its untyped variant if it has one.

@@ -98,7 +98,6 @@ pub struct Config {
     untyped: bool,
     unoptimized: bool,
     deployment: bool,
-    specialize_operators: bool,
     pub(crate) deny: Vec<String>,
     no_multiple_writes: bool,
     in_macro: bool,
@@ -195,10 +194,9 @@ impl Config {
         self
     }
 
-    /// Types each use of an operator separately, so that the operator does not merge the record types of its callers.
-    /// The comment `\* @specialize` in a model has the same effect, also for commands such as `mpcal-build diff`.
-    pub fn specialize_operators(&mut self, on: bool) -> &mut Self {
-        self.specialize_operators = on;
+    /// Has no effect, because each use of an operator is always typed separately.
+    #[doc(hidden)]
+    pub fn specialize_operators(&mut self, _on: bool) -> &mut Self {
         self
     }
 
@@ -382,7 +380,6 @@ impl Config {
             .with_scenario(self.scenario.clone())
             .with_deployment(self.deployment)
             .with_rust_attributes(self.attributes.clone())
-            .with_specialized_operators(self.specialize_operators)
     }
 
     /// Reads the TLC configuration that was set with [`configuration`](Self::configuration), if any.

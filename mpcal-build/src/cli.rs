@@ -116,8 +116,8 @@ struct Cli {
     /// Make it an error to assign a variable twice on one path through a critical section.
     #[arg(long, global = true)]
     no_multiple_writes: bool,
-    /// Type each use of an operator separately, as the annotation `@specialize` does.
-    #[arg(long, global = true)]
+    /// Has no effect, because each use of an operator is always typed separately.
+    #[arg(long, global = true, hide = true)]
     specialize_operators: bool,
     /// The format of diagnostics, which go to standard error, and of the results of `verify` and `trace`.
     #[arg(long, global = true, value_enum, default_value_t = MessageFormat::Human)]

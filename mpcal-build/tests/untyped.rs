@@ -2,7 +2,7 @@
 
 #![cfg(feature = "cli")]
 
-mod editions;
+mod inference;
 mod project;
 
 use mpcal_build::Config;

@@ -2,7 +2,6 @@
 //! table.
 
 pub mod diagnostic;
-pub(crate) mod edition;
 pub mod explain;
 pub(crate) mod fresh_name;
 pub(crate) mod operators;

@@ -24,7 +24,6 @@
 //! assert_eq!(comparison.findings[0].path, "log{_}.retries");
 //! ```
 
-mod edition;
 mod findings;
 mod interface;
 mod matching;
@@ -58,9 +57,6 @@ pub struct Comparison {
     pub subjects: Vec<Subject>,
     /// `true` if both versions say which variables are durable. Otherwise, every plain variable counts as stored.
     pub knows_storage: bool,
-    /// The Rust types and variants that a later edition spells differently. They affect only the program's source.
-    #[doc(hidden)]
-    pub renames: Vec<Rename>,
     /// The Rust names that both versions generate for different things. They affect only the program's source.
     #[doc(hidden)]
     pub reassignments: Vec<Reassignment>,
@@ -79,19 +75,6 @@ pub struct Reassignment {
     pub old: String,
     /// The new meaning.
     pub new: String,
-}
-
-/// A Rust type or variant of the generated module that a later edition replaces.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
-#[doc(hidden)]
-pub struct Rename {
-    /// The old spelling, such as `IntOrNil`.
-    pub old: String,
-    /// The new spelling, such as `Option<i64>`.
-    pub new: String,
-    /// The first variable, constant or operator that has the type.
-    pub subject: String,
 }
 
 /// A variable or archetype whose values at least one version sends or stores.
@@ -177,13 +160,11 @@ pub fn compare(old: &Compilation, new: &Compilation, scope: &Scope) -> Option<Co
     let old_typed = old.typed()?;
     let new_typed = new.typed()?;
     with_stack(|| {
-        let new = (new.sources(), new_typed);
-        let mut comparison = if old_typed.model.edition < new_typed.model.edition {
-            edition::compare_across(old, new, scope)?
-        } else {
-            compare_types((old.sources(), old_typed), new, scope)
-        };
-
+        let mut comparison = compare_types(
+            (old.sources(), old_typed),
+            (new.sources(), new_typed),
+            scope,
+        );
         comparison.reassignments = reassignments::find(old_typed, new_typed);
         Some(comparison)
     })

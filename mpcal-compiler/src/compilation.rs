@@ -38,7 +38,6 @@ use self::parsing::parse;
 use crate::back::pluscal;
 use crate::back::rust::RustAttributes;
 use crate::base::diagnostic::{Diagnostic, Diagnostics, Severity};
-use crate::base::edition::Edition;
 use crate::base::source::{MappedText, Source, Sources, Span};
 use crate::base::stack::with_stack;
 use crate::base::symbol::Symbol;
@@ -49,7 +48,6 @@ use crate::front::load::{Loader, ModuleReader};
 use crate::front::root::Wrappers;
 use crate::ir::normal::{Normal, ReadWriteSet};
 use crate::ir::origins::Origins;
-use crate::ir::overrides::Reach;
 use crate::ir::resolved::{Model, Role};
 use crate::ir::translated::TranslatedItem;
 use crate::ir::trees::{CheckableModel, Trees};
@@ -129,7 +127,6 @@ pub struct Compilation {
     /// `true` if the Rust module has a deployment even if the model does not imply one.
     deployment: bool,
     rust_attributes: RustAttributes,
-    specializes_operators: bool,
     scenario: crate::ir::scenario::Scenario,
     #[cfg(feature = "interpret")]
     inputs: inputs::Inputs,
@@ -280,7 +277,6 @@ impl Compilation {
             rust: OnceLock::new(),
             deployment: false,
             rust_attributes: RustAttributes::default(),
-            specializes_operators: false,
             scenario: Default::default(),
         }
     }
@@ -326,10 +322,9 @@ impl Compilation {
         if self.tla_is_replaced() {
             all.retain(|d| d.code != "stale-translation");
         }
-        let edition = Edition::of(&self.sources);
         for d in all
             .iter_mut()
-            .filter(|d| edition.denies(&self.options.deny, d.code))
+            .filter(|d| self.options.deny.iter().any(|code| code == d.code))
         {
             d.severity = Severity::Error;
         }
@@ -547,7 +542,7 @@ impl Compilation {
                 .filter_map(crate::syntax::stale_translation)
                 .for_each(|warning| out.push(warning));
 
-            let mut checkable = self.with_properties(&operators, Reach::Tlc, out)?;
+            let mut checkable = self.with_properties(&operators, out)?;
             self.configuration()?
                 .refuse_translated(&checkable.names, out);
             specialize::specialize(&mut checkable.model, &mut checkable.normal);
@@ -561,7 +556,6 @@ impl Compilation {
     fn with_properties(
         &self,
         operators: &[(Role, Symbol, Span)],
-        reach: Reach,
         out: &mut Diagnostics,
     ) -> Option<CheckableModel> {
         let (file, modules) = self.files()?;
@@ -583,7 +577,7 @@ impl Compilation {
             module,
             modules,
             block,
-            (configuration, reach),
+            configuration,
             Some(&asked),
             out,
         );
@@ -612,7 +606,7 @@ impl Compilation {
         let operators: Vec<_> = invariants
             .map(|name| (Role::Property, Symbol::from(name.as_str()), at))
             .collect();
-        let mut checkable = self.with_properties(&operators, self.compiled_reach(), out)?;
+        let mut checkable = self.with_properties(&operators, out)?;
         crate::middle::assertions::insert(&mut checkable, at, out);
         Some(Trees {
             model: checkable.model,
@@ -710,9 +704,7 @@ impl Compilation {
                 .typed
                 .get()
                 .is_some_and(|a| a.diagnostics.iter().any(|d| d.code == "untyped"));
-            let is_checked = typed.model.edition >= Edition::Second
-                || self.options.deny.iter().any(|code| code == "untyped");
-            if is_checked && !is_reported && !out.iter().any(|d| d.code == "untyped") {
+            if !is_reported && !out.iter().any(|d| d.code == "untyped") {
                 let block = self.files()?.0.block.name.span;
                 crate::back::rust::find_dynamic_value(&rust.source, typed, block)
                     .into_iter()
@@ -721,16 +713,6 @@ impl Compilation {
             Some(rust)
         };
         self.memoize(&self.rust, find).ok()
-    }
-
-    /// Returns the reach of overrides in generated code.
-    fn compiled_reach(&self) -> Reach {
-        // Closed code runs in the checker, where it must take the interpreter's steps.
-        if self.options.closed || Edition::of(&self.sources) >= Edition::Second {
-            Reach::Tlc
-        } else {
-            Reach::FirstEdition
-        }
     }
 
     /// Returns the result cached in `cell`, calling `compute` on first use.
@@ -770,7 +752,7 @@ impl Compilation {
                 &file.module,
                 &parsed.modules,
                 &file.block,
-                (configuration, self.compiled_reach()),
+                configuration,
                 None,
                 out,
             );
@@ -827,7 +809,6 @@ impl Compilation {
         specialize::pass_initials(&mut model);
         // Afterwards, the model contains the configured constant values and the author's type annotations.
         crate::front::configuration::configure(&mut model, self.configuration()?);
-        self.configuration()?.warn_uncompiled(out);
         model.annotations =
             crate::middle::annotations::find(&self.sources, &model, &self.files()?.0.block, out);
         if self.options.untyped {
@@ -842,7 +823,6 @@ impl Compilation {
         crate::middle::monomorphize::monomorphize(&mut model, &mut normal);
         // Afterwards, every expression has a type.
         let types = crate::middle::infer::infer(&mut model, &normal);
-        crate::middle::infer::warn_untyped(&model, &normal, &types, out);
         crate::middle::infer::warn_narrowed_requests(&model, &normal, &types, out);
         crate::middle::infer::warn_choose_order(&model, &normal, &types, out);
         crate::middle::infer::check_annotations(&model, &normal, &types, out);

@@ -11,9 +11,7 @@ pub use crate::ir::resolved::*;
 pub use crate::ir::translated::{ProcedureCopy, RefArgument, TranslatedNames};
 pub use crate::ir::trees::{CheckableModel, Trees};
 pub use crate::ir::types::{KindEnum, Record, Shape, Tag, TagEnum, Type};
-pub use crate::middle::infer::{
-    MappingUse, OperatorType, RefType, TypedLocation, TypedModel, Types,
-};
+pub use crate::middle::infer::{MappingUse, OperatorType, RefType, TypedModel, Types};
 pub use crate::syntax::ast::{Fairness, Quantifier, SeamEnd};
 #[doc(hidden)]
 pub use crate::syntax::contract::Contract;

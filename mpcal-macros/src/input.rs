@@ -45,7 +45,8 @@ fn parse_option(input: ParseStream<'_>, config: &mut Config) -> syn::Result<()> 
             config.specialize_operators(!has_value || input.parse::<LitBool>()?.value);
         }
         _ => {
-            let message = r#"expected `deny = "CODE"`, `deny = ["CODE", …]`, `allow_lints = false` or `specialize_operators = true`"#;
+            let message =
+                r#"expected `deny = "CODE"`, `deny = ["CODE", …]` or `allow_lints = false`"#;
             return Err(syn::Error::new(name.span(), message));
         }
     }

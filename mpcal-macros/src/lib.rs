@@ -37,8 +37,6 @@ use crate::input::MacroInput;
 ///   [`Config::deny`](mpcal_build::Config::deny);
 /// * `allow_lints = false` is for a crate that forbids a lint that the generated code allows, like
 ///   [`Config::allow_lints`](mpcal_build::Config::allow_lints);
-/// * `specialize_operators = true` infers the types of each use of an operator separately, like
-///   [`Config::specialize_operators`](mpcal_build::Config::specialize_operators).
 ///
 /// # Examples
 ///

@@ -10,7 +10,7 @@ use crate::{model, store};
 /// the hash of that release. After a compatible edit, put the new `MODEL_HASH` in the pattern. After an incompatible one,
 /// remove this mapping and its test.
 const PROTOCOL_HASH: u64 = match MODEL_HASH {
-    0x8f0c_bcc2_2967_3f9f => 0x0e84_bcda_a8d8_34bb,
+    0xd8b0_fd2e_b3d2_5db0 => 0x0e84_bcda_a8d8_34bb,
     other => other,
 };
 

@@ -20,9 +20,6 @@ pub async fn launch<M: Deployable>(
     cluster.settings.peer_wait = Duration::from_secs(9);
     cluster.settings.drain = Duration::from_secs(1);
 
-    // Earlier releases give the same models another hash.
-    cluster.settings.accept_other_versions = true;
-
     let mut nodes = match deployment.launch(&cluster, process).await {
         Err(error) if error.is_port_unavailable() => {
             return Err(anyhow!("{error}, see --base-port"));

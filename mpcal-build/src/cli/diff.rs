@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::ValueEnum;
 use mpcal_compiler::Compilation;
 use mpcal_compiler::compatibility::{
-    Area, Comparison, Finding, Impact, Reassignment, Rename, Scope, Version, compare,
+    Area, Comparison, Finding, Impact, Reassignment, Scope, Version, compare,
 };
 use mpcal_compiler::diagnostic::Severity;
 use serde_json::json;
@@ -355,19 +355,6 @@ impl Verdict {
             );
         }
 
-        for Rename {
-            old, new, subject, ..
-        } in &self.comparison.renames
-        {
-            let _ = writeln!(text, "renamed: `{old}` to `{new}`, as in `{subject}`");
-        }
-        if !self.comparison.renames.is_empty() {
-            text.push_str(
-                "note: CRDTs and replicated variables do not convert their messages; if the program binds one to a \
-                 variable whose values or members have these types, stop all nodes for the switch\n\n",
-            );
-        }
-
         text.push_str(&self.reassignments());
 
         for area in &self.areas {
@@ -444,12 +431,10 @@ impl Verdict {
             let verdict = json!({ "safe": self.comparison.is_safe(area), "declared": declared, "assumed": assumed });
             self.areas.contains(&area).then_some(verdict)
         };
-        let rename = |rename: &Rename| json!({ "old": rename.old, "new": rename.new, "subject": rename.subject });
         let reassignment = |name: &Reassignment| json!({ "type": name.owner, "name": name.name, "old": name.old, "new": name.new });
         json!({
             "safe": self.is_safe(), "wire": area(Area::Wire), "storage": area(Area::Storage),
             "findings": self.comparison.findings.iter().map(finding).collect::<Vec<_>>(),
-            "renames": self.comparison.renames.iter().map(rename).collect::<Vec<_>>(),
             "reassignments": self.comparison.reassignments.iter().map(reassignment).collect::<Vec<_>>(),
             "assumptions": self.assumptions(), "caveat": CAVEAT,
         })

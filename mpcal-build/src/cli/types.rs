@@ -8,12 +8,10 @@ use super::files::{for_each, print};
 use super::{Exit, MessageFormat, report};
 use crate::Config;
 
-const MERGED_TYPES: &str = "the uses of an operator share their types; to separate them, add the comment `\\* @specialize`";
-
 /// Print the types that the compiler infers for each model, and the cost of each label.
 ///
 /// Types are written in Apalache's notation. `Value` is the dynamic type, which is used where no single static type
-/// fits; a warning then shows the two uses that conflict. A cost is in the sizes of the variables, without logarithmic
+/// fits; a warning then shows where. A cost is in the sizes of the variables, without logarithmic
 /// factors. Below it stand the indexes that the label searches, and what it writes to the disk.
 #[derive(clap::Args)]
 #[command(after_help = "\
@@ -23,13 +21,6 @@ pub(super) struct Types {
     /// The models whose types to print.
     #[arg(required = true)]
     files: Vec<PathBuf>,
-}
-
-/// Returns the number of records and enums that a model's Rust module defines.
-fn type_count(compilation: &Compilation) -> usize {
-    compilation.typed().map_or(0, |typed| {
-        typed.types.records.len() + typed.types.enums.len()
-    })
 }
 
 /// Returns the section of the listing that has the cost of each label.
@@ -50,10 +41,6 @@ impl Types {
         for_each(&self.files, |file| {
             let compilation = report::compile(config, file, format, |c| c.typed().is_some())?;
             let listing = compilation.types().unwrap_or_default() + &costs(&compilation);
-            let shared_count = type_count(&compilation);
-            if type_count(&compilation.with_specialized_operators(true)) > shared_count {
-                report::note(format, MERGED_TYPES);
-            }
             print(&listing, format)
         })
     }

@@ -136,14 +136,9 @@ fn a_librarys_resource_goes_to_one_mapped_parameter() {
         "ref log, ref log) mapping @1 via Log mapping @2 via Log",
     );
     let reader = ("count := log;", "print count;");
-    let second = ("ASSUME TRUE", r"\* @edition: 2;");
 
     assert_silent(&project(LOG, &[resource]));
-    project(LOG, &[resource, twice, reader, second]).expect(
-        "check M.tla",
-        0,
-        "resource of `log` twice",
-    );
+    project(LOG, &[resource, twice, reader]).expect("check M.tla", 0, "resource of `log` twice");
 
     // A program that binds both parameters can give them one resource.
     assert_silent(&project(LOG, &[twice, reader]));
@@ -188,15 +183,13 @@ process (writer \in Ids) == instance Writer(ref cache[_]) mapping cache[_] via C
 }
 
 #[test]
-fn every_engine_evaluates_initial_values_and_edition_2_refuses_them() {
+fn every_engine_evaluates_initial_values() {
     let seeded = (
         "log = Empty(Ids)",
         r"log \in {Empty(Ids), [Empty(Ids) EXCEPT ![2] = <<7>>]}",
     );
-    let second = ("ASSUME TRUE", r"\* @edition: 2;");
     for engine in ENGINES {
-        project(LOG, &[seeded]).expect(engine, 0, "warning[contract-violation]");
-        project(LOG, &[seeded, second]).expect(engine, 1, "error[contract-violation]");
+        project(LOG, &[seeded]).expect(engine, 1, "error[contract-violation]");
     }
 }
 

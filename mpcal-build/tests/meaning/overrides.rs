@@ -8,8 +8,6 @@ const WRITTEN: &str = "1001";
 /// The value of every replacement.
 const REPLACED: &str = "7007";
 
-const WARNING: &str = "warning[override-reach]";
-
 const MODULES: [(&str, &str); 7] = [
     ("Sizes", "Size == 1001  Inner == Size"),
     ("Frames", "EXTENDS Sizes  Length == Size"),
@@ -26,7 +24,7 @@ const MODULES: [(&str, &str); 7] = [
     ),
 ];
 
-/// The start of a module, an expression, an entry, and the value for TLC, where the code of edition 1 has the other.
+/// The start of a module, an expression, an entry, and the value for TLC. Matching by name would give the other.
 const DIFFERENCES: [(&str, &str, &str, &str); 10] = [
     (
         "EXTENDS Hidden CONSTANT Limit",
@@ -100,10 +98,10 @@ Inv == x = 0"
 }
 
 #[track_caller]
-fn assert_checked(project: &Project, value: &str, has_warning: bool) {
+fn assert_checked(project: &Project, value: &str) {
     for command in ["verify M.tla", "verify --as-tla M.tla"] {
         let output = project.expect(command, 1, &format!("x = {value}"));
-        assert_eq!(output.contains(WARNING), has_warning, "{output}");
+        assert!(!output.contains("override-reach"), "{output}");
         assert!(!output.contains("note:"), "{output}");
     }
 }
@@ -121,26 +119,11 @@ fn compiles_replacement(project: &Project) -> bool {
 }
 
 #[test]
-fn edition_1_keeps_its_code_and_reports_the_difference() {
+fn generated_code_has_what_is_checked() {
     for (start, expression, entry, value) in DIFFERENCES {
         let project = project(start, expression, entry);
 
-        assert_checked(&project, value, true);
-        project.expect("rust M.tla", 0, WARNING);
-        assert_eq!(
-            compiles_replacement(&project),
-            value != REPLACED,
-            "{expression}"
-        );
-    }
-}
-
-#[test]
-fn edition_2_compiles_what_is_checked() {
-    for (start, expression, entry, value) in DIFFERENCES {
-        let project = project(&format!("{start}\n\\* @edition: 2;"), expression, entry);
-
-        assert_checked(&project, value, false);
+        assert_checked(&project, value);
         assert_eq!(
             compiles_replacement(&project),
             value == REPLACED,
@@ -150,7 +133,7 @@ fn edition_2_compiles_what_is_checked() {
 }
 
 #[test]
-fn an_entry_with_one_meaning_gets_no_warning() {
+fn an_entry_reaches_the_uses_inside_a_module() {
     for (start, expression, entry, value) in [
         (
             "EXTENDS Sizes I == INSTANCE Sizes",
@@ -177,7 +160,7 @@ fn an_entry_with_one_meaning_gets_no_warning() {
             WRITTEN,
         ),
     ] {
-        assert_checked(&project(start, expression, entry), value, false);
+        assert_checked(&project(start, expression, entry), value);
     }
 }
 
@@ -189,7 +172,7 @@ fn a_value_replaces_a_definition_that_reads_a_variable() {
         ("M.cfg", "INVARIANT Inv CONSTANT Y = 7007"),
     ]);
 
-    assert_checked(&project, REPLACED, true);
+    assert_checked(&project, REPLACED);
 }
 
 #[test]
@@ -203,7 +186,7 @@ fn an_imported_library_is_no_module_of_the_specification() {
         ("M.cfg", "INVARIANT Inv CONSTANT Size = [L]7007"),
     ]);
 
-    assert_checked(&project, WRITTEN, true);
+    assert_checked(&project, WRITTEN);
     project.expect("verify M.tla", 1, "uses no module `L`");
 }
 
@@ -213,4 +196,34 @@ fn a_wrapper_cannot_override_a_local_definition_of_the_model() {
     std::fs::write(project.path("MC.tla"), module("MC", "EXTENDS M")).unwrap();
 
     project.expect("verify --config M.cfg MC.tla", 1, "x = 1001");
+}
+
+#[test]
+fn an_entry_for_one_instance_reaches_generated_code() {
+    let start = "I == INSTANCE Sizes J == INSTANCE Sizes P == INSTANCE Prices WITH Base <- 1";
+    for (expression, entry, value) in [
+        ("I!Size", "I!Size <- New", REPLACED),
+        ("I!Size", "I!Size = 7007", REPLACED),
+        ("P!Fee", "P!Fee <- New", REPLACED),
+        ("J!Size", "I!Size <- New", WRITTEN),
+        ("I!Inner", "I!Size <- New", WRITTEN),
+        ("P!Price", "P!Fee <- New", WRITTEN),
+    ] {
+        let project = project(start, expression, entry);
+
+        project.expect("verify M.tla", 1, &format!("x = {value}"));
+        let is_replaced = compiles_replacement(&project);
+        assert_eq!(is_replaced, value == REPLACED, "{expression}, {entry}");
+    }
+}
+
+#[test]
+fn an_entry_that_a_node_would_ignore_is_an_error() {
+    let start =
+        "EXTENDS Naturals I(base) == INSTANCE Prices WITH Base <- base Zero(a) == 0 Old == 1001";
+    for (expression, entry) in [("I(1)!Fee", "I!Fee <- Zero"), ("Old", "Old <- Missing")] {
+        project(start, expression, entry).expect("rust M.tla", 1, "error[override-reach]");
+        project(start, expression, entry).expect("verify M.tla", 1, "error");
+        project(start, "0", entry).expect("rust M.tla", 0, "");
+    }
 }

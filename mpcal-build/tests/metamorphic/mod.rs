@@ -25,7 +25,7 @@ const REPORTS: [&str; 4] = [
 /// The fixtures with small state spaces.
 const FIXTURES: &[&str] = &[
     "models/optional",
-    "models/second_edition",
+    "models/unions_and_options",
     "models/replaced",
     "checked/overtake",
 ];

@@ -239,7 +239,6 @@ fn module(
         model.name,
         docs::file_name(source.model())
     );
-    let aliases = cx.names.aliases();
     let optional = (!cx.options.is_empty()).then(|| {
         quote!(
             use rt::Optional as _;
@@ -263,7 +262,6 @@ fn module(
             #(#records)*
             #(#enums)*
             #(#kinds)*
-            #aliases
             #(#markers)*
             #processes
         }
@@ -292,7 +290,7 @@ fn module(
     );
     let allowed = match attributes.names_no_lints {
         true => lints::ALL_WARNINGS.to_owned(),
-        false => lints::allowed(model.edition, cx.names.has_unstable_variants()),
+        false => lints::allowed(cx.names.has_unstable_variants()),
     };
     let module = module.replacen("\nmod model {", &format!("\n{allowed}mod model {{"), 1);
     Some(Module {
@@ -329,12 +327,6 @@ pub(crate) fn type_printer<'m>(
             .map(expand)
             .collect()
     }
-}
-
-/// Returns the Rust names of the variants of each record type.
-pub(crate) fn variant_names(model: &Model, types: &Types) -> Vec<Vec<String>> {
-    let records = name_allocator::RustNames::new(model, types).record_variants;
-    records.into_iter().map(|variants| variants.names).collect()
 }
 
 /// Removes the spaces that `TokenStream::to_string` puts around the punctuation of a type.

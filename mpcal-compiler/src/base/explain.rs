@@ -104,7 +104,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "contract-violation",
-        "The model uses a mapping macro in a way that its `@contract` excludes, so the real resource would not behave as the checked macro does. Examples are a wrong number of indices, an initial value that the resource does not start with, a read after a deferred write in the same step, and two replicas on one node. `check` and `verify` evaluate initial values and placement with the configured constants. This is a warning in edition 1, and an error from edition 2.",
+        "The model uses a mapping macro in a way that its `@contract` excludes, so the real resource would not behave as the checked macro does. Examples are a wrong number of indices, an initial value that the resource does not start with, a read after a deferred write in the same step, and two replicas on one node. `check` and `verify` evaluate initial values and placement with the configured constants.",
     ),
     code(
         "copied-variable",
@@ -140,7 +140,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "edition",
-        "The annotation `@edition` names an edition that this compiler does not know, or the model names two. Write `\\* @edition: 2;` once in the model's file. A model without the annotation has edition 1.",
+        "The annotation `@edition` asks for a language that this compiler does not have. There is one language, and `@edition: 2;` has no effect. Remove the annotation. For a model of edition 1, that renames some generated types and changes `MODEL_HASH`; the upgrade guide in the manual has the steps.",
     ),
     code(
         "false-assumption",
@@ -252,7 +252,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "narrowed-request",
-        "The first argument of `Requests`, or the results of `Call`, are samples for the model checker. In edition 1, their strings become a Rust enum if the model compares one with a literal, or stores it where a model value such as `Nil` can be. A node then refuses every other string. Add `\\* @edition: 2;`, in which such a part is a `Str`. In either edition, the samples determine the variants of a record, because only they show which fields go with a tag. The warning also appears if the model seems to expect more: it tests for a tag or reads a field that no sample has, has a branch for unknown tags, or treats several tags alike. Add the missing samples, or accept any tag with a set such as `[type : STRING]`. If the samples are all the valid requests, say so with `Requests(Choices, Accepted)`.",
+        "The first argument of `Requests`, or the results of `Call`, are samples for the model checker. Their strings stay arbitrary strings, but the samples determine the variants of a record, because only they show which fields go with a tag. The warning also appears if the model seems to expect more: it tests for a tag or reads a field that no sample has, has a branch for unknown tags, or treats several tags alike. Add the missing samples, or accept any tag with a set such as `[type : STRING]`. If the samples are all the valid requests, say so with `Requests(Choices, Accepted)`.",
     ),
     code(
         "nesting-too-deep",
@@ -308,7 +308,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "override-reach",
-        "An entry of the configuration applies to other uses of a name in the generated Rust than in `verify` and TLC, so a node does not run the model that was checked. For TLC, `Op <- Def` and `Op = 3` replace only what the model's own module calls `Op`. They do not reach `I!Op`, another module's `LOCAL` names, or the inside of an instance with substitutions. Generated code of edition 1 matches definitions by their text or name instead. Add `\\* @edition: 2;` to the model to make it follow TLC. To stay in edition 1, write `Op <- [Module]Def`, which reaches every use of that module's definition, or rename an unrelated definition.",
+        "Generated code cannot apply an entry of the configuration, and a node uses the operator that the entry replaces. That node would not run the checked model. The entry may be invalid, replace an operator symbol such as `+`, or name an instance with parameters. Correct the entry, or write `Op <- [Module]Def`, which reaches every use of that module's definition. If the entry is only for the checker, move it to a configuration that the build does not read.",
     ),
     code(
         "pluscal-option",
@@ -480,7 +480,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "untyped",
-        "Type inference found no static type for a variable. One possible cause is that the uses of the variable conflict: for example, it holds both records and functions over strings, which cannot be told apart. The other possible cause is that the variable's type would contain itself, as in `t := {t}`. A variable may hold values of clearly different kinds, such as numbers and records, without a conflict: its Rust type is then an enum. A variable without a static type gets the dynamic type `Value` in Rust, and so does every variable that receives its value. Code that uses `Value` is still correct, but slower. Each type conflict is reported once. In edition 2, or with `--deny untyped`, anything else that gets the type `Value` is reported too, such as a constant whose uses do not determine its type.",
+        "Type inference found no static type for a variable, a constant or an expression. Either its uses determine no type, or the type would contain itself, as in `t := {t}`. A variable may hold values of different kinds, such as numbers and records: its Rust type is then an enum. Anything without a static type gets the dynamic type `Value` in Rust, and so does every variable that receives its value. Code that uses `Value` is still correct, but slower.",
     ),
     code(
         "vacuous-proof",

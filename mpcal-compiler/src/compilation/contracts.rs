@@ -7,7 +7,6 @@ use crate::front::check::unchecked_initial_values;
 use crate::front::configuration::configure;
 use crate::front::resolve::resolve;
 use crate::ir::contract::PlacementRule;
-use crate::ir::overrides::Reach;
 use crate::ir::scenario::Scenario;
 use crate::ir::trees::Trees;
 use crate::middle::normalize::normalize;
@@ -69,13 +68,12 @@ impl Compilation {
 
         let configuration = self.configuration()?;
         let mut problems = Diagnostics::default();
-        let overrides = (configuration, Reach::Tlc);
         let mut model = resolve(
             &self.sources,
             &file.module,
             modules,
             &block,
-            overrides,
+            configuration,
             None,
             &mut problems,
         );

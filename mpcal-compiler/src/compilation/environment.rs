@@ -9,7 +9,6 @@ use crate::back::pluscal::scope::FileScope;
 use crate::base::diagnostic::Diagnostics;
 use crate::ir::normal::Normal;
 #[cfg(feature = "interpret")]
-use crate::ir::overrides::Reach;
 use crate::ir::resolved::Model;
 #[cfg(feature = "interpret")]
 use crate::ir::trees::CheckableModel;
@@ -141,7 +140,7 @@ impl Compilation {
                 mut model,
                 mut normal,
                 mut names,
-            } = self.with_properties(&operators, Reach::Tlc, out)?;
+            } = self.with_properties(&operators, out)?;
 
             self.add_environment_steps(&mut model, &mut normal)?;
             names.variables.extend(

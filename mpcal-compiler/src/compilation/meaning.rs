@@ -23,7 +23,10 @@ impl Compilation {
             let _ = self.specialized();
         }
 
+        // A plain algorithm is usually written only to be checked, and its build still fails.
+        let is_plain = crate::syntax::has_plain_algorithm(self.sources.model());
         let mut warnings = self.diagnostics();
+        warnings.retain(|warning| !is_plain || warning.code != "override-reach");
         warnings.retain(|warning| {
             matches!(
                 warning.code,

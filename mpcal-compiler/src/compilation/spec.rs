@@ -90,11 +90,10 @@ impl SpecCompilation {
     #[must_use]
     pub fn new(source: Source, reader: &ModuleReader<'_>, options: SpecOptions) -> Self {
         let mut compilation = with_stack(|| Self::resolve_with_fallback(&source, reader, &options));
-        let edition = crate::base::edition::Edition::of(&compilation.sources);
         for denied in compilation
             .diagnostics
             .iter_mut()
-            .filter(|d| edition.denies(&options.deny, d.code))
+            .filter(|d| options.deny.iter().any(|code| code == d.code))
         {
             denied.severity = Severity::Error;
         }

@@ -1,36 +1,21 @@
 //! The queries of [`Compilation`] for the specialized form, from which types and Rust are derived.
 
 use std::collections::BTreeMap;
-use std::sync::OnceLock;
 
 use super::Compilation;
 use crate::back::pluscal;
 use crate::base::diagnostic::Diagnostics;
-use crate::base::edition::Edition;
 use crate::base::symbol::Symbol;
-use crate::front::resolve::warn_specialized_values;
+use crate::front::check::refuse_unapplied_overrides;
 use crate::ir::resolved::{Argument, Process};
 use crate::ir::translated::RefArgument;
 use crate::ir::trees::Trees;
 use crate::middle::erase::erase_history;
+#[cfg(feature = "interpret")]
 use crate::middle::infer::TypedModel;
 use crate::middle::specialize::specialize;
 
 impl Compilation {
-    /// Types each use of an operator separately, so that the operator does not merge the record and enum types of its
-    /// callers. The comment `\* @specialize` in the model's file has the same effect.
-    #[must_use]
-    pub fn with_specialized_operators(self, on: bool) -> Self {
-        Self {
-            specializes_operators: on,
-            specialized: OnceLock::new(),
-            typed: OnceLock::new(),
-            declared_types: OnceLock::new(),
-            rust: OnceLock::new(),
-            ..self
-        }
-    }
-
     /// Returns the normal form after specialization, which makes all operators first-order and top-level.
     ///
     /// In the result, no operator takes another operator as an argument. An operator receives the outer names that it
@@ -39,23 +24,26 @@ impl Compilation {
     #[must_use]
     pub fn specialized(&self) -> Option<&Trees> {
         let find = |out: &mut Diagnostics| {
-            self.specialize_in(self.generated_trees(out)?, Edition::of(&self.sources), out)
+            let trees = self.generated_trees(out)?;
+            refuse_unapplied_overrides(&trees.model, &trees.normal, out);
+            self.specialize(trees, out)
         };
         self.memoize(&self.specialized, find).ok()
     }
 
-    /// Returns the types that the model would have in `edition`. The caller provides a large stack.
-    pub(crate) fn typed_in(&self, edition: Edition) -> Option<TypedModel> {
+    /// Returns the model's types without reporting the diagnostics of inference. The caller provides a large stack.
+    #[cfg(feature = "interpret")]
+    pub(crate) fn typed_quietly(&self) -> Option<TypedModel> {
         let ignored = &mut Diagnostics::default();
         let trees = self.generated_trees(ignored)?;
-        self.infer(self.specialize_in(trees, edition, ignored)?, ignored)
+        self.infer(self.specialize(trees, ignored)?, ignored)
     }
 
     /// Returns the specialized form with the history variables. The caller provides a large stack.
     pub(crate) fn specialized_with_history(&self) -> Option<Trees> {
         let ignored = &mut Diagnostics::default();
         let trees = self.with_assertions(ignored)?;
-        self.specialize_in(trees, Edition::of(&self.sources), ignored)
+        self.specialize(trees, ignored)
     }
 
     /// Returns `true` if the model has a variable with `@history`, which its generated code lacks.
@@ -77,25 +65,14 @@ impl Compilation {
         Some(trees)
     }
 
-    fn specialize_in(
-        &self,
-        trees: Trees,
-        edition: Edition,
-        out: &mut Diagnostics,
-    ) -> Option<Trees> {
+    fn specialize(&self, trees: Trees, out: &mut Diagnostics) -> Option<Trees> {
         let Trees {
             mut model,
             mut normal,
         } = trees;
         model.is_closed = self.options.closed;
-        model.edition = edition;
-        model.specializes_operators = self.specializes_operators
-            || model.edition >= Edition::Second
-            || crate::middle::annotations::specialize::is_requested(&self.sources);
-
-        let written_count = model.operators.len();
+        model.specializes_operators = true;
         specialize(&mut model, &mut normal);
-        warn_specialized_values(&model, written_count, self.configuration()?, out);
 
         if model
             .observed

@@ -2,7 +2,6 @@
 
 use super::Compilation;
 use crate::base::diagnostic::Diagnostics;
-use crate::ir::overrides::Reach;
 use crate::ir::resolved::{Role, VariableId};
 use crate::ir::scenario::Scenario;
 use crate::ir::storage::ProcessStorage;
@@ -63,7 +62,7 @@ impl Compilation {
         let configuration = self.configuration()?;
         let resolve = |operators: &[_]| {
             let mut out = Diagnostics::default();
-            let resolved = self.with_properties(operators, Reach::Tlc, &mut out);
+            let resolved = self.with_properties(operators, &mut out);
             resolved.filter(|_| !out.has_errors())
         };
 

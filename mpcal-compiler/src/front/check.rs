@@ -20,6 +20,7 @@ mod multiple_writes;
 mod no_self;
 mod old_value;
 mod open_set;
+mod override_reach;
 mod procedure_set;
 mod ref_mismatch;
 mod renamed_name;
@@ -44,6 +45,7 @@ pub(crate) use link_across_crash::{warn_exceeded_capacities, warn_restarted_link
 pub(crate) use monotonicity::warn_non_monotonic_uses;
 pub(crate) use old_value::warn_old_values;
 pub(crate) use open_set::check_open_sets;
+pub(crate) use override_reach::refuse_unapplied_overrides;
 pub(crate) use renamed_name::warn_renamed_in_model;
 #[cfg(feature = "interpret")]
 pub(super) use renamed_name::warn_renamed_in_spec;

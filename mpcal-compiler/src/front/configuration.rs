@@ -16,8 +16,7 @@ pub(crate) use self::parse::{ConfiguredName, NameScope, configured_names, parse}
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::ir::overrides::Reach;
-use crate::ir::resolved::{Definition, Expr, ExprKind, Literal, Model, OperatorId, Role};
+use crate::ir::resolved::{Expr, ExprKind, Literal, Model, OperatorId, Role};
 use crate::ir::translated::TranslatedNames;
 
 /// A parsed configuration. It is displayed in TLC's syntax, without comments and without entries that have no effect.
@@ -339,21 +338,6 @@ impl Configuration {
         }
     }
 
-    /// Warns about each `CONSTANTS` entry that overrides a qualified name, such as `Instance!Op`. The generated Rust
-    /// does not apply these overrides.
-    pub(crate) fn warn_uncompiled(&self, out: &mut Diagnostics) {
-        for Override { name, span, .. } in self.overrides.iter().filter(|one| one.is_qualified()) {
-            out.push(
-                Diagnostic::warning(
-                    "configuration",
-                    *span,
-                    format!("generated code does not override `{name}`"),
-                )
-                .help(QUALIFIED_HELP),
-            );
-        }
-    }
-
     /// Returns the operators that the configuration lists under keywords such as `INVARIANT` or `PROPERTY`, each with
     /// its keyword's `Role` and its span. Reports the settings that TLC supports but the built-in checker does not.
     pub(crate) fn checked_operators(&self, out: &mut Diagnostics) -> Vec<(Role, Symbol, Span)> {
@@ -450,7 +434,7 @@ impl Configuration {
     }
 }
 
-const QUALIFIED_HELP: &str =
+pub(crate) const QUALIFIED_HELP: &str =
     "override the definition in all instances of its module: `Name <- [Module]Other`";
 
 #[cfg(feature = "interpret")]
@@ -503,18 +487,9 @@ pub(crate) fn configure(model: &mut Model, configuration: &Configuration) {
         constant.given = configuration.value(constant.name).cloned();
     }
     for at in 0..model.operators.len() {
-        let Definition {
-            name,
-            parameters,
-            body,
-            ..
-        } = &model.operators[at];
-        let value = match model.overrides.reach {
-            Reach::Tlc => model.overrides.values.get(&OperatorId(at as u32)),
-            Reach::FirstEdition => configuration.value(*name).filter(|_| parameters.is_empty()),
-        };
-        if let Some(value) = value.cloned() {
-            model.operators[at].body = literal(&value, body.span, model);
+        if let Some(value) = model.overrides.values.get(&OperatorId(at as u32)).cloned() {
+            let span = model.operators[at].body.span;
+            model.operators[at].body = literal(&value, span, model);
         }
     }
 }

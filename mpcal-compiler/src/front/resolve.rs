@@ -31,7 +31,6 @@ use crate::front::configuration::Configuration;
 use crate::front::modules::contexts::{ContextId, Contexts, ROOT};
 use crate::front::modules::program::{EntityId, EntityKind, ModuleId, Program};
 use crate::front::modules::{self, Input};
-use crate::ir::overrides::Reach;
 use crate::ir::production;
 use crate::ir::resolved::{
     Archetype, ArchetypeId, Argument, BoundId, Constant, ConstantId, Expr, ExprKind, Initial,
@@ -41,7 +40,6 @@ use crate::syntax::annotations::keywords::HISTORY;
 use crate::syntax::ast::{self, Block, Module, Name, ProcessKind};
 use crate::syntax::options::AlgorithmOptions;
 
-pub(crate) use overrides::warn_specialized_values;
 pub(crate) use properties::PropertyScope;
 pub(crate) use stmt::{each_expr, each_inside, inner_mut};
 
@@ -154,14 +152,13 @@ enum MappingSide {
 /// Resolves all names in `block`, and returns the resulting model.
 ///
 /// `model_module` is the module that contains the block, and `modules` are its dependencies. `configuration` may
-/// override operators, as far as `reach` says. If `properties` is given, the properties to check become part of the
-/// model.
+/// override operators. If `properties` is given, the properties to check become part of the model.
 pub(crate) fn resolve(
     source: &Sources,
     model_module: &Module,
     modules: &[Module],
     block: &Block,
-    (configuration, reach): (&Configuration, Reach),
+    configuration: &Configuration,
     properties: Option<&PropertyScope<'_>>,
     out: &mut Diagnostics,
 ) -> Model {
@@ -209,7 +206,6 @@ pub(crate) fn resolve(
         out,
     };
 
-    cx.model.overrides.reach = reach;
     cx.declare_constants();
     cx.find_overrides(properties.is_some());
     cx.block(block);
@@ -222,18 +218,9 @@ pub(crate) fn resolve(
             cx.replace_used();
             cx.check_unused_overrides();
         }
-        None => {
-            cx.overrides
-                .ignored
-                .drain(..)
-                .for_each(|warning| cx.out.push(warning));
-            cx.warn_unknown_properties();
-        }
+        None => cx.warn_unknown_properties(),
     }
 
-    for warning in cx.overrides.differences {
-        cx.out.push(warning);
-    }
     if let Some(error) = cx.contexts.overflow {
         cx.out.push(error);
     }

@@ -9,9 +9,9 @@ pub(crate) use crate::syntax::contract::{
     Contract, CrashRule, ExitRule, PlacementRule, WriteEffect,
 };
 
-/// Returns the diagnostic for a use that violates a contract. It is a warning, which edition 2 denies.
+/// Returns the error for a use that violates a contract.
 pub(crate) fn violation(span: Span, message: impl Into<String>) -> Diagnostic {
-    Diagnostic::warning("contract-violation", span, message)
+    Diagnostic::error("contract-violation", span, message)
 }
 
 impl Model {

@@ -2,28 +2,37 @@
 
 use std::collections::HashMap;
 
+use crate::base::diagnostic::Diagnostic;
 use crate::base::operators::{Op, Operator};
 use crate::base::source::Span;
 use crate::ir::resolved::{Literal, Model, OperatorId};
 
-/// The rule for the uses of a name to which an override applies.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Reach {
-    /// TLC's rule, which every check follows.
-    #[default]
-    Tlc,
-    /// The rule of generated code in edition 1, which matches definitions by their text or name.
-    FirstEdition,
-}
-
 /// The overrides that are not yet part of a model's expressions.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct DeferredOverrides {
-    pub reach: Reach,
     /// The operators that entries `name = value` replace.
     pub values: HashMap<OperatorId, Literal>,
     /// The uses of built-in operators to which [`Model::replaced`] does not apply, each with its replacement, if any.
     pub exceptions: HashMap<(Op, Span), Option<OperatorId>>,
+    /// The entries that the model's expressions lack, although the checker may apply them to the translation.
+    pub unapplied: Vec<UnappliedOverride>,
+}
+
+/// An entry of the configuration that name resolution cannot apply.
+#[derive(Clone, Debug)]
+pub(crate) struct UnappliedOverride {
+    pub target: OverrideTarget,
+    /// The reason, at the entry.
+    pub problem: Diagnostic,
+}
+
+/// The operator that an entry replaces.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum OverrideTarget {
+    /// The definition whose name has this span.
+    Definition(Span),
+    /// The standard operator with this name.
+    Builtin(&'static str),
 }
 
 impl Model {

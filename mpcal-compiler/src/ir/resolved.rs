@@ -146,10 +146,8 @@ pub struct Model {
     pub(crate) observed: super::observed::ObservedState,
     /// The reads of global variables that operators make for archetypes.
     pub(crate) operator_reads: super::operator_reads::OperatorReads,
-    /// `true` if each use of an operator is typed separately.
+    /// `true` in the form from which types and Rust are derived, where each use of an operator is typed separately.
     pub(crate) specializes_operators: bool,
-    /// The edition. It is set only in the specialized form, from which types and Rust are derived.
-    pub(crate) edition: crate::base::edition::Edition,
     /// One more than the largest [`ExprId`].
     pub expr_count: u32,
 }

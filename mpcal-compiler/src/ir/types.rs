@@ -174,7 +174,7 @@ pub enum Tag {
 }
 
 impl Tag {
-    /// Returns the model value that is `None` in edition 2.
+    /// Returns the model value that is `None` in Rust.
     pub(crate) fn nil() -> Self {
         Tag::Model("Nil".into())
     }

@@ -8,7 +8,6 @@ pub(crate) mod ignored;
 pub(crate) mod opaque;
 pub(crate) mod open;
 pub(crate) mod resource;
-pub(crate) mod specialize;
 
 use std::collections::{HashMap, HashSet};
 

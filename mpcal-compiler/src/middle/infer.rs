@@ -3,23 +3,22 @@
 //! In: a model in normal form. Out: [`Types`], which includes a copy of each mapping macro for each variable that it
 //! maps, because one macro may be used at different types.
 //!
-//! Inference has three phases. `generate` and `expr` walk the model and emit constraints. `solve` applies them until a
-//! fixed point. `finalize` converts the solved type variables to [`Type`]s, and names the generated records and enums.
+//! Inference has three phases. `generate` and `expr` walk the model and record constraints in `solve`. `graph` applies
+//! them until a fixed point. `finalize` converts the solved type variables to [`Type`]s, and names the generated records
+//! and enums.
 //!
 //! The main constraint is subtyping: a value *flows* into a *location*, such as a variable, a parameter, a record field
 //! or the elements of a set. A location whose type cannot hold the value is *widened*, to one of:
 //!
-//! * an `Option`-like enum, if it holds model values such as `Nil` and values of one other type;
+//! * an `Option` or a similar enum, if it holds model values such as `Nil` and values of one other type;
 //! * a union enum, if it holds values of different kinds (see `kinds`);
-//! * the dynamic type [`Type::Value`], if the types cannot be reconciled.
+//! * the dynamic type [`Type::Value`], if its type is unknown or would contain itself.
 //!
 //! Widening propagates forward to the locations that receive the widened value, so no conversion fails where TLC would
-//! continue. The value that flowed in keeps its type, and the Rust back end converts wherever two types differ.
-//!
-//! Edition 2 has the solver `graph` instead, in which a collection has one type wherever it flows.
+//! continue. A collection has one type wherever it flows, so the Rust back end only wraps and unwraps values.
 //!
 //! Inference never fails. Separate checks read the final types and report problems: `always_fails`,
-//! `annotation_mismatch`, `choose_order` and `untyped`.
+//! `annotation_mismatch`, `choose_order` and `narrowed_request`.
 
 mod always_fails;
 mod annotation_mismatch;
@@ -31,7 +30,6 @@ mod copy;
 mod dispatch;
 mod expr;
 mod finalize;
-mod flow;
 mod generate;
 mod graph;
 mod kinds;
@@ -41,26 +39,20 @@ mod narrowed_request;
 mod notation;
 mod placeholders;
 mod process_ids;
-mod recursive_types;
-mod rules;
 mod show;
 mod signature;
 mod solve;
 mod standard;
 mod tags;
-mod untyped;
 
 use std::collections::HashMap;
 
-use crate::base::edition::Edition;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Normal, Step};
 use crate::ir::opaque::OpaqueType;
 use crate::ir::production;
 use crate::ir::resolved::{Argument, ConstantId, Expr, ExprId, MappingMacroId, Model, VariableId};
 use crate::ir::types::{KindEnum, Record, TagEnum, Type};
-use generate::infer_with;
-use recursive_types::{DynamicLocations, break_cycles};
 
 pub(crate) use always_fails::warn_failures;
 #[cfg(feature = "interpret")]
@@ -68,48 +60,10 @@ pub use annotation_mismatch::AnnotatedType;
 pub(crate) use annotation_mismatch::check_annotations;
 pub(crate) use choose_order::warn_choose_order;
 pub(crate) use collections::is_empty;
+pub(crate) use generate::infer;
 pub(crate) use narrowed_request::warn_narrowed_requests;
-pub use recursive_types::TypedLocation;
 pub(crate) use show::{declared_types, show};
 pub(crate) use signature::check_annotation;
-pub(crate) use untyped::warn_untyped;
-
-/// Infers the types of `model`. Each use of a mapping macro gets its own typed copy, which allocates new ids in
-/// `model`.
-///
-/// Some declarations must fall back to the dynamic type `Value`: variables whose uses conflict, and declarations whose
-/// type would otherwise contain itself. The solver discovers them late, when their original types may already have
-/// spread to other declarations. Inference therefore runs again, with these declarations dynamic from the start.
-pub(crate) fn infer(model: &mut Model, normal: &Normal) -> Types {
-    if model.edition >= Edition::Second {
-        return infer_with(model, normal, &DynamicLocations::new()).0;
-    }
-
-    let (first, recursive) = infer_with(&mut model.clone(), normal, &DynamicLocations::new());
-    if first.untyped.is_empty() && recursive.is_empty() {
-        return infer_with(model, normal, &DynamicLocations::new()).0;
-    }
-    let recursive = match recursive.is_empty() {
-        true => recursive,
-        false => break_cycles(&model.clone(), recursive, |untyped| {
-            infer_with(&mut model.clone(), normal, untyped).1
-        }),
-    };
-    let (first, _) = infer_with(&mut model.clone(), normal, &recursive);
-    let dynamic = recursive
-        .iter()
-        .copied()
-        .chain(first.untyped.iter().map(|v| TypedLocation::Variable(*v)))
-        .collect();
-    let (mut types, _) = infer_with(model, normal, &dynamic);
-    for v in first.untyped {
-        if !types.untyped.contains(&v) {
-            types.untyped.push(v);
-        }
-    }
-    types.endless = recursive.into_iter().collect();
-    types
-}
 
 /// Gives every expression, variable and constant of the model the dynamic type `Value`, and returns these types. This
 /// implements the `untyped` option.
@@ -143,7 +97,6 @@ pub(crate) fn all_dynamic(model: &mut Model, normal: &Normal) -> Types {
     types.records.clear();
     types.enums.clear();
     types.kinds.clear();
-    types.untyped.clear();
     types
 }
 
@@ -184,11 +137,6 @@ pub struct Types {
     pub kinds: Vec<KindEnum>,
     /// The opaque types that [`Type::Opaque`] refers to.
     pub opaque: Vec<OpaqueType>,
-    /// The variables that are used with conflicting types, and therefore fall back to the dynamic type `Value`.
-    pub untyped: Vec<VariableId>,
-    /// The declarations whose inferred type would contain itself. They have the dynamic type `Value` instead, which
-    /// breaks the cycle.
-    pub endless: Vec<TypedLocation>,
     /// The types of the variables that are passed to `ref` parameters. A variable has one entry for each mapping macro
     /// through which it is accessed, and one more if it is also accessed directly.
     pub mappings: Vec<MappingUse>,

@@ -55,7 +55,6 @@ use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 
 use crate::base::diagnostic::Diagnostics;
-use crate::base::edition::Edition;
 use crate::base::source::{Sources, Span};
 use crate::ir::production::constants_of;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, OperatorId, VariableId};
@@ -123,13 +122,11 @@ pub(crate) fn plan(
         definition.recursive = callee.is_recursive;
     }
 
-    if written.model.edition >= Edition::Second {
-        let mut assumes = written.model.assumes.clone();
-        assumes
-            .iter_mut()
-            .for_each(|assumption| planner.assumption(assumption));
-        planner.model.borrow_mut().assumes = assumes;
-    }
+    let mut assumes = written.model.assumes.clone();
+    assumes
+        .iter_mut()
+        .for_each(|assumption| planner.assumption(assumption));
+    planner.model.borrow_mut().assumes = assumes;
 
     let mut mappings = written.types.mappings.clone();
     for mapping in &mut mappings {

@@ -34,7 +34,7 @@ fn text_in_a_string_has_no_effect() {
         "@crashes: 1;",
         "@default: n = 0;",
         "@durable",
-        "@edition: 2;",
+        "@edition: 1;",
         "@open",
         "@resource: a::B;",
         "@rust: u64;",
@@ -50,11 +50,10 @@ fn text_in_a_string_has_no_effect() {
     }
 }
 
-/// Returns a model of the given `edition` with `comment` above a definition, an `either` and a global variable.
-fn commented(edition: u8, comment: &str) -> Compilation {
+/// Returns a model with `comment` above a definition, an `either` and a global variable.
+fn commented(comment: &str) -> Compilation {
     let text = format!(
         r"---- MODULE m ----
-\* @edition: {edition};
 \* {comment}
 Hint == TRUE
 (* --mpcal M {{
@@ -75,25 +74,23 @@ Hint == TRUE
 
 #[test]
 fn the_words_of_newer_annotations_stay_prose() {
-    for edition in [1, 2] {
-        for prose in [
-            "@history",
-            "@history;",
-            "@history: 2019;",
-            "@historical",
-            "@fair",
-            "@fair;",
-            "@fair: yes;",
-            "@violation: Section 3",
-            "@violates the lock;",
-            "@unindexed",
-            "@indexed: last;",
-        ] {
-            let model = commented(edition, prose);
-            assert_eq!(model.report(false), "", "{prose}");
-            assert!(!model.has_history(), "{prose}");
-            assert!(!model.has_fair_branches(), "{prose}");
-        }
+    for prose in [
+        "@history",
+        "@history;",
+        "@history: 2019;",
+        "@historical",
+        "@fair",
+        "@fair;",
+        "@fair: yes;",
+        "@violation: Section 3",
+        "@violates the lock;",
+        "@unindexed",
+        "@indexed: last;",
+    ] {
+        let model = commented(prose);
+        assert_eq!(model.report(false), "", "{prose}");
+        assert!(!model.has_history(), "{prose}");
+        assert!(!model.has_fair_branches(), "{prose}");
     }
 }
 

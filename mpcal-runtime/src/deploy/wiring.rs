@@ -63,10 +63,6 @@ pub trait Wiring: Model<Constants: Any + Clone> {
     /// The name of the model.
     const NAME: &'static str;
 
-    /// The model's edition.
-    #[doc(hidden)]
-    const EDITION: u32 = 1;
-
     /// The checker-only constants that have an arbitrary value, because the model's configuration gives them none.
     const PLACEHOLDERS: &'static [&'static str] = &[];
 

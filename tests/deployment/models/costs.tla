@@ -1,7 +1,6 @@
 -------------------------------- MODULE costs --------------------------------
 \* One label for each built-in operator or composition, for tests/costs.rs. The
 \* first word of a label says how its cost may grow with `Size`.
-\* @edition: 1;
 \* Each label runs once, so an index would not pay. indexes.tla has those.
 \* @unindexed: rows, s;
 EXTENDS Integers, Sequences, FiniteSets, TLC, Bags, BagsExt, FiniteSetsExt, Folds, Functions, SequencesExt

@@ -1,5 +1,5 @@
 ---- MODULE depot ----
-\* Processes whose nodes behave differently from edition 2 on.
+\* Processes whose nodes can lose messages or leave stored state unused.
 \* @edition: 2;
 EXTENDS Naturals, Sequences, TLC
 

@@ -1,6 +1,5 @@
 ---- MODULE kitty ----
 \* Two payers add to a shared sum, which is their only durable state.
-\* @edition: 1;
 EXTENDS Naturals
 
 (*

@@ -1,6 +1,5 @@
 ---- MODULE motley ----
 \* Code that is shared by different types, and opaque values inside a dynamic value.
-\* @specialize
 EXTENDS Naturals, Sequences, TLC
 
 CONSTANT

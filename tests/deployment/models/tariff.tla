@@ -1,6 +1,5 @@
 ---- MODULE tariff ----
-\* A model of edition 1 whose configuration replaces constants with operators. `Step` and `Supply` are checker-only.
-\* @edition: 1;
+\* A model whose configuration replaces constants with operators. `Step` and `Supply` are checker-only.
 EXTENDS Naturals, Sequences, TLC
 
 CONSTANTS Prices, Count, Step, Supply, Absent

@@ -1,7 +1,6 @@
 ------------------------------ MODULE tickets ------------------------------
 \* A model whose constants, data and messages have types that differ between the editions.
 \* The build script also compiles it in edition 2.
-\* @edition: 1;
 EXTENDS Naturals, Sequences, TLC
 
 CONSTANTS Nil, Null, Agents

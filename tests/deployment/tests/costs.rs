@@ -1,6 +1,6 @@
 //! A judge for the costs that the compiler states.
 //!
-//! Each label of `models/costs.tla` runs at two sizes and in both editions, as a durable archetype. The test counts
+//! Each label of `models/costs.tla` runs at two sizes, as a durable archetype. The test counts
 //! element visits, allocated bytes and logged bytes, and requires that none grows faster than the label's stated cost.
 //! It has its own process, so that no other test allocates.
 
@@ -15,12 +15,8 @@ use mpcal_runtime::wal::{Storage, Wal};
 use mpcal_runtime::{Archetype, Outcome, Stepper};
 use stats_alloc::{INSTRUMENTED_SYSTEM, StatsAlloc};
 
-mod first {
+mod costs {
     mpcal_runtime::include_model!("costs");
-}
-
-mod second {
-    mpcal_runtime::include_model!("costs_next");
 }
 
 mod indexes {
@@ -134,12 +130,7 @@ fn assert_all_operators_are_used() {
 fn no_label_costs_more_than_the_compiler_states() {
     assert_all_operators_are_used();
 
-    judge(1, |size| {
-        first::Operations::new(1, &Arc::new(first::Constants { size })).unwrap()
-    });
-    judge(2, |size| {
-        second::Operations::new(1, &Arc::new(second::Constants { size })).unwrap()
-    });
+    judge(|size| costs::Operations::new(1, &Arc::new(costs::Constants { size })).unwrap());
     assert_indexes_follow_edits();
 }
 
@@ -166,8 +157,7 @@ fn assert_indexes_follow_edits() {
     }
 }
 
-fn judge<A: Archetype>(edition: u32, archetype: fn(i64) -> A) {
-    let text = MODEL.replace("@edition: 1", &format!("@edition: {edition}"));
+fn judge<A: Archetype>(archetype: fn(i64) -> A) {
     let options = Options {
         configuration: Some(Source::new(
             "costs.cfg",
@@ -175,7 +165,7 @@ fn judge<A: Archetype>(edition: u32, archetype: fn(i64) -> A) {
         )),
         ..Options::default()
     };
-    let compilation = Compilation::new(Source::new("costs.tla", text), &|_| None, options);
+    let compilation = Compilation::new(Source::new("costs.tla", MODEL), &|_| None, options);
     let costs = compilation.label_costs();
     let labels: Vec<_> = costs.iter().map(|(name, ..)| *name).collect();
     assert!(!labels.is_empty(), "{}", compilation.report(false));
@@ -208,9 +198,5 @@ fn judge<A: Archetype>(edition: u32, archetype: fn(i64) -> A) {
             ));
         }
     }
-    assert!(
-        faults.is_empty(),
-        "edition {edition}:\n{}",
-        faults.join("\n")
-    );
+    assert!(faults.is_empty(), "{}", faults.join("\n"));
 }

@@ -72,28 +72,27 @@ fn translate(cases: &[Case], outcomes: &mut BTreeMap<usize, FuzzOutcome>) -> Vec
     let mut open: Vec<_> = (0..cases.len())
         .filter(|index| !outcomes.contains_key(index))
         .collect();
-    let kind = |index: &usize| (cases[*index].edition, cases[*index].is_large());
+    let kind = |index: &usize| cases[*index].is_large();
     open.sort_by_key(kind);
     let mut pending: Vec<_> = open
         .chunk_by(|one, other| kind(one) == kind(other))
         .flat_map(|run| run.chunks(CASES_PER_MODEL))
         .collect();
 
-    let compile = |indices: &[usize], edition| {
+    let compile = |indices: &[usize]| {
         let steps: Vec<_> = indices.iter().map(|index| &*cases[*index].text).collect();
-        model::compile(&steps, edition)
+        model::compile(&steps)
     };
     let mut batches = Vec::new();
     while let Some(indices) = pending.pop() {
-        let edition = cases[indices[0]].edition;
-        let compilation = compile(indices, edition);
+        let compilation = compile(indices);
         if compilation.rust().is_some() {
             batches.push(Batch {
                 indices: indices.to_vec(),
                 compilation,
             });
         } else if let [index] = indices {
-            let control = model::compile(&["skip"], edition);
+            let control = model::compile(&["skip"]);
             assert!(control.rust().is_some(), "{}", control.report(false));
 
             let reason = format!(

@@ -1,6 +1,6 @@
 //! A corpus test of the types that PGo's systems and published algorithms get, each with its configuration.
 //!
-//! In edition 2, no model may convert a stored collection, and nine in ten must have no `Value`.
+//! No model may convert a stored collection, and nine in ten must have no `Value`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -41,7 +41,7 @@ fn models() -> Vec<PathBuf> {
 }
 
 /// Returns the Rust for `model` with the first configuration that compiles, or else without any.
-fn compile(model: &Path, edition: u8) -> Option<String> {
+fn compile(model: &Path) -> Option<String> {
     let directory = model.parent()?;
     let search_path = [vec![directory.to_owned()], directories("TLA_LIBRARY")].concat();
     let load = |name: &str| {
@@ -50,12 +50,7 @@ fn compile(model: &Path, edition: u8) -> Option<String> {
             .iter()
             .map(|directory| directory.join(&file))
             .find(|path| path.is_file())?;
-        let annotation = if path == model {
-            format!("\n\\* @edition: {edition};")
-        } else {
-            String::new()
-        };
-        Some((file, read(&path)? + &annotation))
+        Some((file, read(&path)?))
     };
     let attempt = |root: &str, configuration: Option<Source>| {
         let (file, text) = load(root)?;
@@ -145,27 +140,19 @@ fn published_models_are_typed_and_convert_no_stored_collection() {
     let mut dynamic = Vec::new();
     let mut converted = Vec::new();
     for model in models() {
-        let Some(first) = compile(&model, 1) else {
+        let Some(rust) = compile(&model) else {
             continue;
         };
-        let second = compile(&model, 2)
-            .unwrap_or_else(|| panic!("{} compiles only in edition 1", model.display()));
 
         compiled_count += 1;
-        for (edition, rust) in [(1, &first), (2, &second)] {
-            let calls = conversions(&step_code(rust)).into_iter();
-            converted.extend(
-                calls.map(|call| format!("{} in edition {edition}: {call}", model.display())),
-            );
-        }
-        if second.contains("rt::Value") || second.contains("to_value(") {
+        let calls = conversions(&step_code(&rust)).into_iter();
+        converted.extend(calls.map(|call| format!("{}: {call}", model.display())));
+        if rust.contains("rt::Value") || rust.contains("to_value(") {
             dynamic.push(model);
         }
     }
 
-    println!(
-        "{compiled_count} models compile, and these have a `Value` in edition 2: {dynamic:#?}"
-    );
+    println!("{compiled_count} models compile, and these have a `Value`: {dynamic:#?}");
     assert!(compiled_count > 0 && 10 * dynamic.len() <= compiled_count);
     assert!(converted.is_empty(), "{converted:#?}");
 }

@@ -82,7 +82,7 @@ const REGRESSIONS: [&str; 60] = [
 
 #[test]
 fn rewritten_steps_have_the_interpreters_results() {
-    // These seeds start with each production in each edition.
+    // These seeds start with each production twice.
     let seeds = (0..2 * Case::round_length()).step_by(scale(9, 1));
     let mut cases: Vec<_> = seeds.map(Case::new).collect();
 
@@ -92,7 +92,6 @@ fn rewritten_steps_have_the_interpreters_results() {
 
     cases.extend(REGRESSIONS.map(|text| Case {
         text: text.to_owned(),
-        edition: 2,
         may_stop: false,
         may_skip: false,
     }));
@@ -103,9 +102,7 @@ fn rewritten_steps_have_the_interpreters_results() {
         match outcome {
             FuzzOutcome::Equal => equal_count += 1,
             FuzzOutcome::Errors | FuzzOutcome::Skipped => {}
-            FuzzOutcome::Different(how) => {
-                differences.push(format!("edition {}: {}\n{how}", case.edition, case.text))
-            }
+            FuzzOutcome::Different(how) => differences.push(format!("{}\n{how}", case.text)),
         }
     }
 

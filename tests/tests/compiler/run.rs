@@ -69,8 +69,7 @@ fn code_of<M: Model>(_: &M, constants: M::Constants) -> Code {
 }
 
 fn assert_same_states(name: &str, code: Code) {
-    // `build.rs` has compiled this copy of the fixture, which may have another edition.
-    let model = Path::new(env!("OUT_DIR")).join(format!("models/{name}/{name}.tla"));
+    let model = fixtures(&format!("models/{name}.tla"));
     let compilation = Config::new()
         .include(fixtures("models/modules"))
         .compilation(&model);

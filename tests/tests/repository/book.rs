@@ -313,15 +313,10 @@ fn diagnostics_index_is_up_to_date() {
 
 /// Returns the section of `docs/diagnostics.md` that lists the members of the group `strict`.
 fn strict_section() -> String {
-    let always = code_list("mpcal-build/src/build_script/deny.rs", "STRICT_CODES");
-    let newer = code_list(
-        "mpcal-compiler/src/base/edition.rs",
-        "STRICT_SINCE_EDITION_2",
-    );
+    let members = code_list("mpcal-build/src/build_script/deny.rs", "STRICT_CODES");
     format!(
         "\n## strict\n\n`strict` is not a code but a group, which `--deny` and `Config::deny` accept. It has the \
-         main warnings that a program may not behave as its checked model does.\n\n\
-         In both editions:\n\n{always}\n\nOnly in edition 2:\n\n{newer}\n"
+         warnings that most often point to a mistake in the model.\n\n{members}\n"
     )
 }
 

@@ -8,7 +8,6 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Source, Sources, Span};
 use crate::front::check::{Rules, check};
 use crate::front::configuration::Configuration;
-use crate::ir::overrides::Reach;
 use crate::syntax::ast::{Block, Module, Name};
 
 /// Checks that `text`, the compiler's own output, is valid plain PlusCal. A failure is a compiler bug, and is reported
@@ -68,7 +67,7 @@ fn problems(sources: &Sources, model_module: &Module, modules: &[Module]) -> Dia
         &model_module,
         modules,
         &block,
-        (&Configuration::default(), Reach::Tlc),
+        &Configuration::default(),
         None,
         &mut out,
     );

@@ -28,7 +28,6 @@ use super::constants::ProductionMethods;
 use super::expression::{Rust, TemplatePart, rust};
 use super::name_allocator::NameSet;
 use super::names::{escape_gen, ident, pascal, snake};
-use crate::base::edition::Edition;
 use crate::base::source::Sources;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{
@@ -218,17 +217,12 @@ impl Emitter<'_> {
             check, identity, ..
         } = self.production_methods();
         let opaque_sets = self.opaque_set_list();
-        let edition = match self.model.edition {
-            Edition::First => None,
-            Edition::Second => Some(quote! { const EDITION: u32 = 2; }),
-        };
         let interface = quote!(#deployment #(#handles)*);
         let wiring = quote! {
             #(impl<I: rt::Data, R: rt::Data, W: rt::Data> self::#markers for rt::wiring::Erased<I, R, W> {})*
             #initial
             impl rt::wiring::Wiring for Variables {
                 const NAME: &'static str = #model;
-                #edition
                 #opaque_sets
 
                 #constants

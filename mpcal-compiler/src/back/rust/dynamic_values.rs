@@ -1,9 +1,7 @@
-//! The check that the emitted module does not mention the dynamic type `Value`. Edition 2 always runs it, and edition 1
-//! only for `--deny untyped`.
+//! The check that the emitted module does not mention the dynamic type `Value`.
 //!
-//! Type inference alone is not enough for this check, because it reports a `Value` only where two uses have conflicting
-//! types. A `Value` also arises where nothing determines a type, and where the back end converts operands. The check
-//! therefore scans the generated source.
+//! Type inference alone is not enough for this check, because a `Value` also arises where the back end converts
+//! operands. The check therefore scans the generated source.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +10,6 @@ use quote::ToTokens;
 
 use super::code::Code;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
-use crate::base::edition::Edition;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{ConstantId, Expr, Initial, Model, VariableId};
@@ -81,7 +78,7 @@ pub(super) fn warn(
     out: &mut Diagnostics,
 ) {
     // Code may be generated and then discarded, so the module has the last word.
-    if model.edition < Edition::Second || !uses_value(module.clone()) {
+    if !uses_value(module.clone()) {
         return;
     }
     warn_dynamic_declarations(model, types, out);

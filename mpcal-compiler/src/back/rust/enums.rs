@@ -13,7 +13,6 @@ use super::docs::code_span;
 use super::expression::{Precedence, Rust, rust};
 use super::names::ident;
 use super::records::probe_attribute;
-use crate::base::edition::Edition;
 use crate::ir::resolved::{Expr, ExprKind, OperatorId};
 use crate::ir::types::{Tag, Type};
 
@@ -201,19 +200,17 @@ impl Emitter<'_> {
         let payload = self.rust_type(self.types.enums[id].payload.as_ref()?);
         let name = self.enum_name(id);
 
-        (self.model.edition >= Edition::Second).then(|| {
-            quote! {
-                impl From<Option<#payload>> for #name {
-                    fn from(value: Option<#payload>) -> Self {
-                        value.map_or(Self::#placeholder, Self::Some)
-                    }
+        Some(quote! {
+            impl From<Option<#payload>> for #name {
+                fn from(value: Option<#payload>) -> Self {
+                    value.map_or(Self::#placeholder, Self::Some)
                 }
-                impl From<#name> for Option<#payload> {
-                    fn from(value: #name) -> Self {
-                        match value {
-                            #name::Some(value) => Some(value),
-                            #name::#placeholder => None,
-                        }
+            }
+            impl From<#name> for Option<#payload> {
+                fn from(value: #name) -> Self {
+                    match value {
+                        #name::Some(value) => Some(value),
+                        #name::#placeholder => None,
                     }
                 }
             }

@@ -11,7 +11,6 @@ use super::dynamic_values::dynamic_expr;
 use super::expression::{Precedence, Rust, rust};
 use super::place::Lvalue;
 use crate::base::diagnostic::Diagnostic;
-use crate::base::edition::Edition;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, Update, VariableId, VariableKind};
 use crate::ir::types::{Tag, Type};
@@ -207,13 +206,10 @@ impl Emitter<'_> {
     /// Generates the Rust code for the TLA+ expression `e`. `want` is the type that the caller prefers. Only literals
     /// and constructors take it into account, so the result may have another type.
     pub(super) fn code(&self, e: &Expr, want: Option<&Type>, s: &Scope) -> Code {
-        let is_second_edition = self.model.edition >= Edition::Second;
-        let typed = is_second_edition.then(|| self.typed_form(e, s)).flatten();
+        let typed = self.typed_form(e, s);
         let code = typed.unwrap_or_else(|| self.general_form(e, want, s));
-        if is_second_edition {
-            let dynamic = dynamic_expr(self.types, e, &code);
-            self.output.borrow_mut().dynamic_exprs.extend(dynamic);
-        }
+        let dynamic = dynamic_expr(self.types, e, &code);
+        self.output.borrow_mut().dynamic_exprs.extend(dynamic);
 
         Code {
             origin: Some(e.id),

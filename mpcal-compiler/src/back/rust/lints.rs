@@ -6,8 +6,6 @@
 use proc_macro2::TokenStream;
 use quote::quote;
 
-use crate::base::edition::Edition;
-
 /// The width of a line of the attributes.
 const WIDTH: usize = 110;
 
@@ -20,7 +18,7 @@ const UNUSED: &str = "#[allow(dead_code, unreachable_code, unreachable_patterns,
                       #[allow(unused_imports, unused_labels, unused_mut, unused_parens, unused_variables)]\n";
 
 /// Clippy's lints that the module allows, in groups with their reason.
-const GROUPS: [(&str, &str); 3] = [
+const GROUPS: [(&str, &str); 4] = [
     (
         "the model determines names, signatures and comments",
         "disallowed_names doc_lazy_continuation enum_variant_names large_enum_variant len_without_is_empty \
@@ -40,17 +38,15 @@ const GROUPS: [(&str, &str); 3] = [
         "blocks_in_conditions clone_on_copy manual_map needless_borrow needless_question_mark redundant_closure \
          unnecessary_to_owned useless_conversion",
     ),
+    (
+        "options, structs and enums are matched alike",
+        "manual_unwrap_or manual_unwrap_or_default match_single_binding needless_match partialeq_to_none \
+         unneeded_struct_pattern",
+    ),
 ];
 
-/// The group that edition 2 adds.
-const MATCH_GROUP: (&str, &str) = (
-    "options, structs and enums are matched alike",
-    "manual_unwrap_or manual_unwrap_or_default match_single_binding needless_match partialeq_to_none \
-     unneeded_struct_pattern",
-);
-
 /// Returns the `allow` attributes of the module. They are text, because the pretty-printer gives each lint a line.
-pub(super) fn allowed(edition: Edition, has_deprecated_items: bool) -> String {
+pub(super) fn allowed(has_deprecated_items: bool) -> String {
     let mut text = format!(
         "{UNUSED}#[allow(unused_qualifications, non_camel_case_types, missing_docs, unknown_lints)]\n\
          #[allow(renamed_and_removed_lints, rustdoc::bare_urls, clippy::pedantic)]\n"
@@ -59,8 +55,7 @@ pub(super) fn allowed(edition: Edition, has_deprecated_items: bool) -> String {
         text.push_str("#[allow(deprecated, reason = \"the warning is for the program\")]\n");
     }
 
-    let added = (edition >= Edition::Second).then_some(MATCH_GROUP);
-    for (reason, lints) in GROUPS.into_iter().chain(added) {
+    for (reason, lints) in GROUPS {
         let items = lints
             .split_whitespace()
             .map(|lint| format!("clippy::{lint},"));

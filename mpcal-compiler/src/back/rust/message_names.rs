@@ -2,14 +2,10 @@
 //!
 //! Type inference names a record after a declaration that holds it. A message that only passes through a `ref`
 //! parameter has no such declaration, and gets a name like `InboxRead`; one in a variable `m` is called `M`. Such a
-//! type is renamed after its role here. The inferred name remains as an alias, because programs refer to it.
-
-use proc_macro2::TokenStream;
-use quote::quote;
+//! type is renamed after its role here.
 
 use super::name_allocator::{NameSet, RustNames};
-use super::names::{ident, pascal};
-use crate::base::edition::Edition;
+use super::names::pascal;
 use crate::ir::resolved::{Model, Variable, VariableId};
 use crate::ir::types::{Record, Type};
 use crate::middle::infer::Types;
@@ -71,26 +67,9 @@ impl RustNames {
                     .strip_prefix(&old)
                     .filter(|rest| rest.starts_with(char::is_uppercase));
                 if let Some(derived) = rest.and_then(|rest| claim(&format!("{new}{rest}"))) {
-                    self.renamed
-                        .push((std::mem::replace(name, derived.clone()), derived));
+                    *name = derived;
                 }
             }
-            self.renamed.push((old, new));
         }
-
-        // No program has used the inferred names of edition 2.
-        if model.edition >= Edition::Second {
-            self.renamed.clear();
-        }
-    }
-
-    /// Generates the aliases of the renamed types.
-    pub(super) fn aliases(&self) -> TokenStream {
-        let (old, new): (Vec<_>, Vec<_>) = self
-            .renamed
-            .iter()
-            .map(|(old, new)| (ident(old), ident(new)))
-            .unzip();
-        quote!(#(#[doc(hidden)] pub use self::#new as #old;)*)
     }
 }

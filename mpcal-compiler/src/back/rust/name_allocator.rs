@@ -266,8 +266,6 @@ pub(super) struct RustNames {
     pub(super) own_variables: HashMap<(usize, VariableId), String>,
     /// The name of the module with the in-memory environment.
     pub(super) environment: String,
-    /// The types that have an alias, each as its alias and its name.
-    pub(super) renamed: Vec<(String, String)>,
 }
 
 impl RustNames {
@@ -342,7 +340,6 @@ impl RustNames {
             mappings,
             own_variables: HashMap::new(),
             environment: taken.take("in_memory", "_environment"),
-            renamed: Vec::new(),
         };
 
         let nested = taken.nested();

@@ -1,6 +1,6 @@
 //! Records used as functions, and functions written as records or tuples, without the dynamic `Value`.
 //!
-//! In edition 2, `DOMAIN r`, `r[key]` and `r @@ s` are a `match` on the variants of a record. A record or tuple whose
+//! `DOMAIN r`, `r[key]` and `r @@ s` are a `match` on the variants of a record. A record or tuple whose
 //! type is a function is built as one.
 
 use proc_macro2::Literal;
@@ -17,7 +17,7 @@ use crate::ir::resolved::{Binding, Expr, ExprKind};
 use crate::ir::types::{Shape, Tag, Type};
 
 impl Emitter<'_> {
-    /// Generates `e` if it is one of the forms that only edition 2 types. Returns `None` where the general code applies.
+    /// Generates `e` if it is one of these forms. Returns `None` where the general code applies.
     pub(super) fn typed_form(&self, e: &Expr, s: &Scope) -> Option<Code> {
         match (&e.kind, self.types.of(e.id)) {
             (ExprKind::Tuple(items), Type::Function(key, value)) => {
@@ -123,7 +123,7 @@ impl Emitter<'_> {
         items.pop().filter(|_| bindings[0].tuple)
     }
 
-    /// Generates `Len(f)` for a function on integers, in either edition. Returns `None` for any other call.
+    /// Generates `Len(f)` for a function on integers. Returns `None` for any other call.
     pub(super) fn function_length(&self, op: Op, operands: &[Expr], s: &Scope) -> Option<Code> {
         let operand = operands.first().filter(|_| op == Op::Len)?;
         let ty = self

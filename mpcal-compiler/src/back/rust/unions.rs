@@ -1,6 +1,6 @@
 //! Conversions and comparisons between optional and union types, as a `match` on their variants.
 //!
-//! Edition 2 uses them in place of the dynamic `Value`, which would copy a collection inside a variant. Each method
+//! They take the place of the dynamic `Value`, which would copy a collection inside a variant. Each method
 //! returns `None` where the general code applies.
 
 use proc_macro2::TokenStream;
@@ -10,7 +10,6 @@ use super::Emitter;
 use super::code::{Code, Scope, ValueCategory};
 use super::expression::{Precedence, Rust, rust};
 use super::names::ident;
-use crate::base::edition::Edition;
 use crate::ir::resolved::{Expr, ExprKind};
 use crate::ir::types::{Tag, Type};
 
@@ -67,7 +66,7 @@ impl Emitter<'_> {
 
     /// Converts `code` to another type `want` by wrapping, unwrapping or rewrapping its payload.
     pub(super) fn recast(&self, code: &Code, want: &Type) -> Option<Code> {
-        if self.model.edition < Edition::Second || code.ty == Type::Value || *want == Type::Value {
+        if code.ty == Type::Value || *want == Type::Value {
             return None;
         }
 
@@ -163,7 +162,7 @@ impl Emitter<'_> {
     /// Generates `a = b` for operands that Rust's `==` cannot compare as TLC does.
     pub(super) fn union_equality(&self, a: &Code, b: &Code) -> Option<Rust> {
         let is_comparable = |code: &Code| code.ty.is_comparable(&self.types.records);
-        if self.model.edition < Edition::Second || (a.ty == b.ty && is_comparable(a)) {
+        if a.ty == b.ty && is_comparable(a) {
             return None;
         }
 

@@ -11,7 +11,6 @@ use mpcal_values::Value;
 use mpcal_values::pairing::{NO_KEY, Pairing, Rule};
 
 use crate::base::diagnostic::Diagnostic;
-use crate::base::edition::Edition;
 use crate::base::source::Span;
 use crate::compilation::Compilation;
 use crate::execution::interpreter::paths::{PathAccess, PathFinder};
@@ -49,7 +48,7 @@ impl Compilation {
                 .any(|file| file.text.contains(ID_FIELD));
             if mentions_id
                 && !suspects.is_empty()
-                && let Some(typed) = self.typed_in(Edition::of(self.sources()))
+                && let Some(typed) = self.typed_quietly()
             {
                 suspects.retain(|declaration, _| !always_replies_with_id(&typed, *declaration));
             }

@@ -202,7 +202,6 @@ fn check_resource(model: &Model, usage: &Use<'_>, out: &mut Diagnostics) {
 
     let contract = model.contract(mapping);
     if contract.placement.contains(&PlacementRule::Fixed) {
-        // Edition 1 has always refused a standard macro here, and no other.
         let message = format!("an open set cannot use `{}`", mapping.name);
         let problem = match mapping.standard {
             Some(_) => Diagnostic::error(CODE, usage.span, message),

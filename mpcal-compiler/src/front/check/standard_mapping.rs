@@ -163,7 +163,6 @@ fn check_use(
         return;
     };
 
-    // Edition 1 has always refused a standard macro here, and no other.
     let error = |message: String| match (m.standard, argument) {
         (Some(_), _) => Diagnostic::error("standard-mapping", m.span, message),
         (None, Argument::Ref(_, _, span)) => violation(*span, message),

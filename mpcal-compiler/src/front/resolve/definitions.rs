@@ -53,7 +53,7 @@ impl ModelBuilder<'_, '_> {
                 self.name(found.name, span)
             }
             EntityKind::Defined(_) => {
-                let id = self.use_definition(self.module, named, (call.context, entity), span);
+                let id = self.use_definition(self.module, named, (call.context, entity));
                 self.call_definition(id, entity, call, span)
             }
             EntityKind::Native(at) => self.builtin(named, row_at(*at), call.arguments, span),

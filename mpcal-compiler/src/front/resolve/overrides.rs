@@ -3,23 +3,20 @@
 //! The [`OverrideTable`] finds the entry for each use. An overridden definition keeps an operator of its name, whose body
 //! becomes a call of the replacement. The uses that the entry does not reach get another copy.
 
-mod compat;
-
 use std::collections::HashMap;
 
-pub(crate) use self::compat::warn_specialized_values;
 use super::definitions::Occurrence;
 use super::{ModelBuilder, OptionalText};
 use crate::base::diagnostic::{Diagnostic, Severity};
 use crate::base::operators::{Fixity, Operator, row_at};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::front::configuration::{ConfiguredValue, Override};
+use crate::front::configuration::{ConfiguredValue, Override, QUALIFIED_HELP};
 use crate::front::modules::contexts::{ContextId, ROOT};
 use crate::front::modules::overrides::{self, Match};
 use crate::front::modules::program::{EntityId, EntityKind, ModuleId};
 use crate::front::modules::reach::OverrideTable;
-use crate::ir::overrides::Reach;
+use crate::ir::overrides::{OverrideTarget, UnappliedOverride};
 use crate::ir::resolved::{ConstantId, ExprKind, OperatorId};
 use crate::syntax::ast;
 
@@ -39,14 +36,9 @@ pub(super) struct Overrides<'a> {
     pending: Vec<EntryId>,
     /// The operators other than homes whose bodies an entry has yet to replace.
     copies: Vec<(EntryId, OperatorId)>,
-    /// The warnings about entries whose reach in generated code is not TLC's.
-    pub(super) differences: Vec<Diagnostic>,
     /// `true` if the model is being resolved for the model checker. The checker must apply every override in the TLC
-    /// configuration, whereas generated code ignores some.
+    /// configuration, whereas generated code needs only those that reach a node.
     is_checked: bool,
-    /// The warnings about overrides that generated code ignores. An override gets a warning only if the model uses the
-    /// definition that it replaces.
-    pub(super) ignored: Vec<Diagnostic>,
     /// The configuration's overrides `C <- Op` in which the operator `Op` reads variables, as a map from `C` to `Op`.
     pub(super) stateful: HashMap<ConstantId, OperatorId>,
 }
@@ -62,11 +54,17 @@ impl<'a> ModelBuilder<'a, '_> {
         };
         let matches = overrides::find(&mut self.modules.program, self.configuration, &is_merged);
 
-        for mut one in matches.into_iter().filter(|one| !one.entry.is_qualified()) {
+        for mut one in matches {
+            if one.entry.is_qualified() && !self.can_apply_in_instance(&one) {
+                let why = "generated code can replace only a definition of an instance without parameters";
+                self.record_unapplied(&one, one.entry.refusal().because(why).help(QUALIFIED_HELP));
+                continue;
+            }
+
             let id = self.overrides.matches.len();
             if !self.names_unknown_module(one.entry) {
                 self.add_to_table(&one, id);
-            } else if self.model.overrides.reach == Reach::Tlc {
+            } else {
                 let problem = overrides::unmatched(self.program(), None, one.entry);
                 one.replacement = Err(Box::new(problem));
                 one.replaced = None;
@@ -80,6 +78,17 @@ impl<'a> ModelBuilder<'a, '_> {
             self.schedule(&mut one, id);
             self.overrides.matches.push(one);
         }
+    }
+
+    /// Returns `true` if the entry `I!Op` replaces a definition that receives no arguments of an instance.
+    fn can_apply_in_instance(&self, one: &Match<'_>) -> bool {
+        let program = self.program();
+        let is_simple = |entity: EntityId| {
+            let original = program.original(entity);
+            original.syntax.is_some()
+                && original.parameters.len() == program.entity(entity).parameters.len()
+        };
+        one.entry.module.is_none() && one.replaced.is_some_and(is_simple)
     }
 
     /// Returns `true` if the `[M]` of `entry` is no module for TLC, such as an imported library or a nested module.
@@ -116,7 +125,8 @@ impl<'a> ModelBuilder<'a, '_> {
             .insert(&mut self.modules.program, one, id);
 
         // If a dependency instantiates the model, each definition of the model has a second entity.
-        let Some(text) = one.replaced.and_then(|entity| self.syntax(entity)) else {
+        let replaced = one.replaced.filter(|_| !one.entry.is_qualified());
+        let Some(text) = replaced.and_then(|entity| self.syntax(entity)) else {
             return;
         };
         let is_twin =
@@ -165,19 +175,14 @@ impl<'a> ModelBuilder<'a, '_> {
         entry.module.is_none() || self.configuration.replacement(entry.name).is_none()
     }
 
-    /// Returns the operator for the use of the definition `entity` at `span` in `module`, which leads to `occurrence`.
+    /// Returns the operator for a use of the definition `entity` in `module`, which leads to `occurrence`.
     pub(super) fn use_definition(
         &mut self,
         module: ModuleId,
         entity: EntityId,
         occurrence: Occurrence,
-        span: Span,
     ) -> OperatorId {
-        let mut entry = self.overrides.table.get(self.program(), module, entity);
-        if let (Reach::FirstEdition, Some(text)) = (self.model.overrides.reach, self.syntax(entity))
-        {
-            entry = self.first_edition_entry(text, occurrence, entry, span);
-        }
+        let entry = self.overrides.table.get(self.program(), module, entity);
         self.copy_definition(occurrence, entry)
     }
 
@@ -195,10 +200,6 @@ impl<'a> ModelBuilder<'a, '_> {
             .table
             .get(self.program(), self.module, entity);
         if entry == usual || !matches!(operator.fixity, Fixity::Call(_)) {
-            return false;
-        }
-        if self.model.overrides.reach == Reach::FirstEdition {
-            self.compare_reach(self.valid_entry(usual), self.valid_entry(entry), span);
             return false;
         }
 
@@ -285,19 +286,24 @@ impl<'a> ModelBuilder<'a, '_> {
     }
 
     fn refuse_override(&mut self, one: &Match<'_>, problem: Diagnostic) {
-        let has_own = one
-            .replaced
-            .is_some_and(|id| !self.program().is_declaration(id));
-        if has_own && problem.severity == Severity::Error {
-            let name = one.entry.name;
-            let help = format!(
-                "generated code uses the module's own `{name}`; correct or remove this entry"
-            );
-            let mut warning = problem.clone().help(help);
-            warning.severity = Severity::Warning;
-            self.overrides.ignored.push(warning);
+        if problem.severity == Severity::Error {
+            self.record_unapplied(one, problem.clone());
         }
         self.out.push(problem);
+    }
+
+    /// Notes that the model keeps the operator that `one` replaces. A constant has no such meaning of its own.
+    fn record_unapplied(&mut self, one: &Match<'_>, problem: Diagnostic) {
+        let Some(entity) = one.replaced.map(|id| self.program().original(id)) else {
+            return;
+        };
+        let target = if let EntityKind::Native(at) = entity.kind {
+            OverrideTarget::Builtin(row_at(at).name)
+        } else {
+            OverrideTarget::Definition(entity.span)
+        };
+        let unapplied = &mut self.model.overrides.unapplied;
+        unapplied.push(UnappliedOverride { target, problem });
     }
 
     /// Applies one entry. If it replaces a definition, `operator` is the copy whose body changes.
@@ -368,7 +374,7 @@ impl<'a> ModelBuilder<'a, '_> {
         if !self.overrides.is_checked {
             self.optional_text.get_or_insert(OptionalText::Replacement);
         }
-        let new = self.use_definition(self.program().root, named, occurrence, one.entry.span);
+        let new = self.use_definition(self.program().root, named, occurrence);
         self.optional_text = outer;
 
         if self.out.len() > before {
@@ -438,13 +444,10 @@ impl<'a> ModelBuilder<'a, '_> {
         entity: EntityId,
     ) -> Option<(ContextId, EntityId, &'a ast::Definition)> {
         let text = self.syntax(entity)?;
-        let entry = match self.model.overrides.reach {
-            Reach::Tlc => self
-                .overrides
-                .table
-                .get(self.program(), self.module, entity),
-            Reach::FirstEdition => self.entry_by_text(text),
-        };
+        let entry = self
+            .overrides
+            .table
+            .get(self.program(), self.module, entity);
         let Some(one) = entry.map(|id| &self.overrides.matches[id]) else {
             return Some((self.context, entity, text));
         };

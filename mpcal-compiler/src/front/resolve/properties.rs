@@ -152,7 +152,7 @@ impl<'a> ModelBuilder<'a, '_> {
         };
         if role != Role::Property || self.configuration.value(*name).is_some() {
             let entity = self.find(name).expect("a checked definition is in scope");
-            let operator = self.use_definition(self.module, entity, occurrence, at);
+            let operator = self.use_definition(self.module, entity, occurrence);
             let holds = self.node(ExprKind::Call(operator, Vec::new()), d.name.span);
             let formula = if role == Role::ActionConstraint {
                 Formula::Steps(holds, None)

@@ -5,15 +5,13 @@
 
 use std::collections::HashSet;
 
-use super::{opaque, open, resource, specialize};
+use super::{opaque, open, resource};
 use crate::base::diagnostic::{Diagnostic, Diagnostics, nearest};
 use crate::base::source::{Source, Sources, Span};
+use crate::front::crashes;
 use crate::front::imports::Libraries;
-use crate::front::{crashes, edition};
 use crate::ir::resolved::Model;
-use crate::syntax::annotations::keywords::{
-    CONTRACT, Claim, EDITION, HISTORY, KEYWORDS, Keyword, SPECIALIZE, clause,
-};
+use crate::syntax::annotations::keywords::{CONTRACT, Claim, HISTORY, KEYWORDS, Keyword, clause};
 use crate::syntax::annotations::{Mention, mentions};
 use crate::syntax::ast::Block;
 use crate::syntax::{contract, has_block};
@@ -34,10 +32,8 @@ pub(crate) fn warn(
     // Most passes run later or never, so each lists here the mentions that it applies or reports.
     let mut claims: HashSet<Span> = durable_markers.iter().copied().collect();
     claims.extend(&libraries.durable_markers);
-    claims.extend(edition::claims(sources));
     claims.extend(opaque::claims(sources, model, &imported));
     claims.extend(open_sets.iter().filter(|it| it.1).map(|(span, _)| span));
-    claims.extend(specialize::claims(sources, &imported));
     let history = model.history.iter().map(|id| model.variable(*id).span);
     claims.extend(history.filter_map(|name| Some(HISTORY.above(sources, name)?.mention.span)));
 
@@ -54,14 +50,12 @@ pub(crate) fn warn(
         claims.extend(super::claims(file, model, block.span));
 
         for attempt in unclaimed(file, &claims, block.span) {
-            let Attempt { mention, keyword } = attempt;
+            let mention = attempt.mention;
             let mut warning = attempt.warning();
             if open_sets.contains(&(mention.span, false)) {
                 warning = warning
                     .because("the argument of the import is not a constant, so the set is closed")
                     .help("declare a constant in the importing module, and pass its name");
-            } else if is_library && [EDITION.marker, SPECIALIZE.marker].contains(&keyword.marker) {
-                warning = warning.because("an importer does not inherit it");
             }
             out.push(warning);
         }

@@ -10,7 +10,6 @@
 use std::collections::HashMap;
 
 use super::wire_types::WireTypes;
-use crate::base::edition::Edition;
 use crate::base::operators::Operator;
 use crate::base::source::Span;
 use crate::base::stable_hash::{HashEncoder, Hasher};
@@ -55,11 +54,8 @@ pub(crate) fn model_hash(
     };
     code.word(&model.name).count(deployed.len());
 
-    // An edition can change the encoding of the constants alone, and `compatible` excuses that only between two hashes.
-    match typed.model.edition {
-        Edition::First => {}
-        Edition::Second => _ = code.word("edition 2"),
-    }
+    // Released hashes include this word, and nodes compare their hashes when they connect.
+    code.word("edition 2");
 
     for (archetype, (body, id_type)) in deployed {
         code.word(&archetype.name)

@@ -12,7 +12,6 @@ use super::placeholders;
 use super::signature::parse_type;
 use super::solve::{Solver, Term, TypeId};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
-use crate::base::edition::Edition;
 use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
@@ -54,9 +53,7 @@ impl AnnotatedType {
         match solver.get(t) {
             Term::Bool => AnnotatedType::Bool,
             Term::Int => AnnotatedType::Int,
-            Term::Tags(row) if solver.tags[solver.find_tag_row(*row)].has_strings() => {
-                AnnotatedType::Str
-            }
+            Term::Tags(row) if solver.tags[*row].has_strings() => AnnotatedType::Str,
             Term::Tags(_) | Term::Opaque(_) => AnnotatedType::Model,
             Term::Set(t) => AnnotatedType::Set(boxed(*t)),
             Term::Seq(t) => AnnotatedType::Seq(boxed(*t)),
@@ -380,7 +377,7 @@ impl AnnotationChecker<'_, '_> {
         }
     }
 
-    /// Returns `true` for an empty collection of the annotated kind, and in edition 2 for a placeholder such as `Nil`.
+    /// Returns `true` for an empty collection of the annotated kind, and for a placeholder such as `Nil`.
     fn always_fits(&self, e: &Expr, annotated: &AnnotatedType) -> bool {
         let kind = &unfold(self.model, e).kind;
         let is_nil = matches!(named_tag(self.model, e), Some(Tag::Model(name)) if placeholders::find(self.model).contains(&name));
@@ -392,8 +389,7 @@ impl AnnotationChecker<'_, '_> {
             false => matches!(annotated, AnnotatedType::Set(_)),
         };
 
-        (is_nil && self.model.edition >= Edition::Second)
-            || (is_same_kind && is_empty(self.model, e))
+        is_nil || (is_same_kind && is_empty(self.model, e))
     }
 
     /// Returns `true` if the inferred type `t` and the annotated type may have a value in common.

@@ -1,4 +1,4 @@
-//! The constraints of edition 2 on the values that enter a model: constants, process ids and requests.
+//! The constraints on the values that enter a model: constants, process ids and requests.
 
 use super::dispatch::Dispatch;
 use super::generate::{Generator, call_parameters};
@@ -10,7 +10,7 @@ use crate::ir::resolved::{BoundId, Initial, OperatorId, Standard, VariableKind};
 use crate::ir::types::Tag;
 
 impl Generator<'_> {
-    /// Completes the constraints of edition 2, and solves them.
+    /// Completes the constraints, and solves them.
     pub(super) fn solve_graph(&mut self) {
         self.widen_procedure_selves();
         let model = &*self.input.model;

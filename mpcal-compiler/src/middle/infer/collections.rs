@@ -1,4 +1,4 @@
-//! The constraints of edition 2 for the expressions in which unifying two collections would widen one needlessly.
+//! The constraints for the expressions in which unifying two collections would widen one needlessly.
 
 use super::generate::{Generator, VariantHint};
 use super::solve::{Constraint, Term, TypeId};

@@ -45,10 +45,8 @@ impl Generator<'_> {
     /// Generates the type constraints of the expression `e`, and returns the type variable that stands for its type.
     /// The variable is also stored in `self.exprs`.
     pub(super) fn expr(&mut self, e: &Expr) -> TypeId {
-        let mut t = self.infer(e);
-        if self.solver.uses_graph {
-            t = self.use_of(e, t);
-        }
+        let inferred = self.infer(e);
+        let t = self.use_of(e, inferred);
         self.exprs.insert(e.id, t);
         t
     }
@@ -56,10 +54,8 @@ impl Generator<'_> {
     /// Generates the type constraints of `e`, which must be a Boolean.
     pub(super) fn condition(&mut self, e: &Expr) {
         let t = self.expr(e);
-        if self.solver.uses_graph {
-            let expected = self.solver.term(Term::Bool);
-            self.solver.operand(expected, t);
-        }
+        let expected = self.solver.term(Term::Bool);
+        self.solver.operand(expected, t);
     }
 
     fn infer(&mut self, e: &Expr) -> TypeId {
@@ -97,12 +93,7 @@ impl Generator<'_> {
                 self.results[id.index()]
             }
             ExprKind::CallBound(id, args) => {
-                let argument = if self.solver.uses_graph {
-                    Self::expr_in_location
-                } else {
-                    Self::expr
-                };
-                let args = args.iter().map(|a| argument(self, a)).collect();
+                let args = args.iter().map(|a| self.expr_in_location(a)).collect();
                 let out = self.solver.fresh();
                 let operator = self.solver.term(Term::Operator(args, out));
                 self.solver.flow(self.bounds[id.index()], operator);
@@ -186,8 +177,7 @@ impl Generator<'_> {
                 }
                 let shape = map.keys().copied().collect();
                 let record = self.solver.record(map, true);
-                if let (Term::Record(row), true) = (self.solver.get(record), self.solver.uses_graph)
-                {
+                if let Term::Record(row) = self.solver.get(record) {
                     let tags = fields
                         .iter()
                         .filter_map(|(name, set)| Some((*name, self.possible_elements(set)?)))
@@ -198,8 +188,6 @@ impl Generator<'_> {
                         tags,
                         is_set: true,
                     });
-                } else {
-                    self.solver.mark_foreign(record);
                 }
                 self.solver.term(Term::Set(record))
             }
@@ -407,23 +395,18 @@ impl Generator<'_> {
     /// Returns the type of a function whose domain is the expression `set`, given the types of its keys and values. The
     /// form of `set` matters: a function over `1..n` may turn out to be a sequence.
     fn function_over(&mut self, set: &Expr, key: TypeId, value: TypeId) -> TypeId {
-        let definition = if self.solver.uses_graph {
-            unfold(self.input.model, set)
-        } else {
-            set
-        };
+        let definition = unfold(self.input.model, set);
         if matches!(&definition.kind, ExprKind::Builtin(op, args) if op.id == Op::Range && matches!(args[0].kind, ExprKind::Int(1)))
         {
             let function = self.solver.term(Term::Range(value));
-            if self.solver.uses_graph {
-                // The bound name has the type of the keys, even if the function later gains others.
-                self.solver.require(Constraint::OverDomain {
-                    f: function,
-                    key,
-                    value,
-                    out: function,
-                });
-            }
+
+            // The bound name has the type of the keys, even if the function later gains others.
+            self.solver.require(Constraint::OverDomain {
+                f: function,
+                key,
+                value,
+                out: function,
+            });
             return function;
         }
 
@@ -442,12 +425,12 @@ impl Generator<'_> {
     /// Notes that the model compares a value of type `t` with a fixed string or model value, if `e` is one. A string
     /// type becomes a Rust enum only if the model makes such a comparison.
     ///
-    /// `e` is fixed if it is a string literal, or an operator defined as a string or model value. The empty string does
-    /// not count, because models use it to mean "no value".
+    /// `e` is fixed if it is a string literal, a constant, or an operator defined as a string or model value. The empty
+    /// string does not count, because models use it to mean "no value".
     pub(super) fn note_comparison(&mut self, e: &Expr, t: TypeId) {
         let named = match &e.kind {
             ExprKind::Str(text) => !text.is_empty(),
-            ExprKind::Constant(_) => self.solver.uses_graph,
+            ExprKind::Constant(_) => true,
             ExprKind::Call(id, _) => self
                 .input
                 .model
@@ -461,12 +444,7 @@ impl Generator<'_> {
     }
 
     fn builtin(&mut self, op: &'static Operator, args: &[Expr]) -> TypeId {
-        if let Some(t) = self
-            .solver
-            .uses_graph
-            .then(|| self.collection_operator(op.id, args))
-            .flatten()
-        {
+        if let Some(t) = self.collection_operator(op.id, args) {
             return t;
         }
 
@@ -512,7 +490,7 @@ impl Generator<'_> {
                 let tuple = self.solver.term(Term::Tuple(parts));
                 self.solver.term(Term::Set(tuple))
             }
-            Op::EmptyBag if self.solver.uses_graph => instantiate("a -> Int", &mut self.solver).1,
+            Op::EmptyBag => instantiate("a -> Int", &mut self.solver).1,
             _ if op.signature.is_empty() => {
                 args.iter().for_each(|a| {
                     self.expr(a);

@@ -68,18 +68,7 @@ impl Generator<'_> {
             })
             .collect();
         let (records, enums, kinds) = finalizer.into_definitions();
-        let untyped = |t: &TypeId| matches!(self.solver.get(*t), Term::Dynamic);
-        let untyped = (0..)
-            .zip(&self.variables)
-            .filter(|(n, t)| {
-                let sides = self.refs.get(&VariableId(*n)).map(|r| [r.read, r.write]);
-                untyped(t) || sides.iter().flatten().any(untyped)
-            })
-            .map(|(n, _)| VariableId(n))
-            .collect();
         Types {
-            untyped,
-            endless: Vec::new(),
             opaque: self.input.model.annotations.opaque.clone(),
             exprs,
             variables,
@@ -104,6 +93,8 @@ struct Finalizer<'c, 'm> {
     /// The record types converted so far. The key is the index of the solver's `RecordRow`, and the value is an index
     /// into `records`.
     rows: HashMap<usize, usize>,
+    /// The indices in `records` of the types that each alias names.
+    aliased: HashMap<Symbol, Vec<usize>>,
     enums: Vec<TagEnum>,
     /// The sets of strings and model values converted so far. The key is the index of the solver's `TagRow`, and the
     /// value is its final type.
@@ -120,6 +111,7 @@ impl<'c, 'm> Finalizer<'c, 'm> {
             cx,
             records: Vec::new(),
             rows: HashMap::new(),
+            aliased: HashMap::new(),
             enums: Vec::new(),
             tags: HashMap::new(),
             kinds: Vec::new(),
@@ -146,7 +138,7 @@ impl<'c, 'm> Finalizer<'c, 'm> {
             Term::Bool => Type::Bool,
             Term::Int => Type::Int,
             Term::Opaque(name) => Type::Opaque(name),
-            Term::Tags(row) => self.tags(self.cx.solver.find_tag_row(row), depth),
+            Term::Tags(row) => self.tags(row, depth),
             Term::Kinds(kinds) => self.of_kinds(t, &kinds, depth),
             Term::Set(a) => Type::Set(boxed(self, a)),
             Term::Seq(a) => Type::Seq(boxed(self, a)),
@@ -188,9 +180,36 @@ impl<'c, 'm> Finalizer<'c, 'm> {
                     }
                     None => self.records[id].shapes = self.shapes(row, &shapes),
                 }
-                Type::Record(id)
+                Type::Record(self.share_alias(row, id))
             }
         }
+    }
+
+    /// Returns the record that stands for `row`: an earlier struct with its alias and fields, or else the new `id`.
+    ///
+    /// Each mention of an alias has its own row, and rows merge only if a value flows between them.
+    fn share_alias(&mut self, row: usize, id: usize) -> usize {
+        let Some(alias) = self.cx.solver.rows[row].name else {
+            return id;
+        };
+        let new = &self.records[id];
+        let is_equal = |other: &&usize| {
+            let other = &self.records[**other];
+            let structs = (&other.shapes[..], &new.shapes[..]);
+            other.fields == new.fields && matches!(structs, ([a], [b]) if a.fields == b.fields)
+        };
+        let known = self.aliased.entry(alias).or_default();
+
+        // Only the last record can be removed. A duplicate is the last, because its fields have known types.
+        let is_last = id + 1 == self.records.len();
+        let Some(&equal) = known.iter().find(is_equal).filter(|_| is_last) else {
+            known.push(id);
+            return id;
+        };
+
+        self.records.pop();
+        self.rows.insert(row, equal);
+        equal
     }
 
     /// Chooses the Rust representation of the union type `t`, such as "an integer or a record". The result is an enum
@@ -203,10 +222,7 @@ impl<'c, 'm> Finalizer<'c, 'm> {
         }
         let types: Vec<Type> = kinds.values().map(|t| self.of(*t, depth + 1)).collect();
         self.in_progress.remove(&root);
-        let is_record = |t: &Type| matches!(t, Type::Record(_));
-        let may_be_record = |t: &Type| matches!(t, Type::Function(k, _) if may_be_text(k));
         let has_models = |t: &Type| match t {
-            Type::Atom => !self.cx.solver.uses_graph,
             Type::Enum(id) => self.enums[*id]
                 .tags
                 .iter()
@@ -214,12 +230,6 @@ impl<'c, 'm> Finalizer<'c, 'm> {
             _ => false,
         };
         if !types.iter().all(Type::is_of_one_kind) || types.iter().any(has_models) {
-            return Type::Value;
-        }
-        if !self.cx.solver.uses_graph
-            && types.iter().any(is_record)
-            && types.iter().any(may_be_record)
-        {
             return Type::Value;
         }
         // Structurally equal unions share one enum.
@@ -502,7 +512,7 @@ impl<'c, 'm> Finalizer<'c, 'm> {
         for (n, v) in model.variables.iter().enumerate() {
             let t = self.of(self.cx.variables[n], 0);
             names.add(&v.name, &t, v.kind == VariableKind::Local);
-            if let Some(id) = payload_enum(&t).filter(|_| self.cx.solver.uses_graph) {
+            if let Some(id) = payload_enum(&t) {
                 names.add(&v.name, &Type::Enum(id), false);
             }
         }
@@ -520,10 +530,8 @@ impl<'c, 'm> Finalizer<'c, 'm> {
                 names.add_written(&v.name, &t);
             }
         }
-        if self.cx.solver.uses_graph {
-            self.name_by_role(&mut names);
-            self.name_by_field(&mut names);
-        }
+        self.name_by_role(&mut names);
+        self.name_by_field(&mut names);
         for (row, id) in &self.rows {
             if let Some(name) = &self.cx.solver.rows[*row].name {
                 names.pinned.insert(*id, name.to_string());
@@ -535,10 +543,7 @@ impl<'c, 'm> Finalizer<'c, 'm> {
         let mut fields = BTreeMap::new();
         for record in &self.records {
             for (field, t) in &record.fields {
-                for id in enum_in(t)
-                    .into_iter()
-                    .chain(payload_enum(t).filter(|_| self.cx.solver.uses_graph))
-                {
+                for id in enum_in(t).into_iter().chain(payload_enum(t)) {
                     fields
                         .entry(id)
                         .or_insert_with(|| format!("{}_{field}", record.name));
@@ -562,7 +567,7 @@ impl<'c, 'm> Finalizer<'c, 'm> {
                 .as_ref()
                 .and_then(|t| optional_name(t, &e.tags, &self.records));
             // The payload takes the name of the variable that holds both.
-            let wraps_enum = self.cx.solver.uses_graph && matches!(e.payload, Some(Type::Enum(_)));
+            let wraps_enum = matches!(e.payload, Some(Type::Enum(_)));
             let name = name.map(|name| {
                 if wraps_enum {
                     format!("{name}_or_{}", e.tags[0].0.text())
@@ -655,12 +660,4 @@ fn tagged_shapes(
         None,
         possible,
     )])
-}
-
-/// Returns `true` if a value of type `t` may be a string.
-fn may_be_text(t: &Type) -> bool {
-    matches!(
-        t,
-        Type::Str | Type::Enum(_) | Type::Optional(..) | Type::Kinds(..) | Type::Value
-    )
 }

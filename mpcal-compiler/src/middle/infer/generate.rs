@@ -7,12 +7,10 @@ use std::collections::{BTreeSet, HashMap};
 use super::copy::StepCopier;
 use super::graph::Boundary;
 use super::narrow::Fact;
-use super::recursive_types::{DynamicLocations, TypedLocation};
 use super::signature::parse_type;
 use super::solve::{Constraint, Solver, Term, TypeId};
 use super::tags::Tag;
 use super::{InferenceInput, Types};
-use crate::base::edition::Edition;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, MappingBody, Normal, Step};
@@ -54,7 +52,7 @@ pub(super) struct RecordLiteral {
     pub(super) row: usize,
     pub(super) shape: Vec<Symbol>,
     pub(super) tags: Vec<(Symbol, Vec<VariantHint>)>,
-    /// `true` for a record set such as `[type : {"ack"}]`, which only edition 2 lists.
+    /// `true` for a record set such as `[type : {"ack"}]`.
     pub(super) is_set: bool,
 }
 
@@ -109,16 +107,10 @@ pub(super) struct Generator<'m> {
     pub(super) reads: HashMap<BoundId, VariableId>,
 }
 
-/// Runs type inference once. The declarations in `untyped` are given the dynamic type beforehand.
-///
-/// Returns the inferred types, and the declarations whose types turned out to be recursive.
-pub(super) fn infer_with(
-    model: &mut Model,
-    normal: &Normal,
-    untyped: &DynamicLocations,
-) -> (Types, DynamicLocations) {
+/// Infers the types of `model`. Each use of a mapping macro gets its own typed copy, which allocates new ids in
+/// `model`.
+pub(crate) fn infer(model: &mut Model, normal: &Normal) -> Types {
     let mut solver = Solver::default();
-    solver.uses_graph = model.edition >= Edition::Second;
     solver.opaque.extend(
         model
             .annotations
@@ -132,14 +124,6 @@ pub(super) fn infer_with(
     let constants = many(model.constants.len(), &mut solver);
     let selves = many(model.archetypes.len(), &mut solver);
     let results = many(model.operators.len(), &mut solver);
-    for place in untyped {
-        let t = match place {
-            TypedLocation::Variable(id) => variables.get(id.index()),
-            TypedLocation::Bound(id) => bounds.get(id.index()),
-            TypedLocation::Result(id) => results.get(id.index()),
-        };
-        t.into_iter().for_each(|t| solver.widen(*t));
-    }
     let self_type = solver.fresh();
     let mut cx = Generator {
         input: InferenceInput { model, normal },
@@ -161,30 +145,9 @@ pub(super) fn infer_with(
         facts: Vec::new(),
         reads: HashMap::new(),
     };
-    cx.model(untyped);
-    if cx.solver.uses_graph {
-        cx.solve_graph();
-        return (cx.finalize(), DynamicLocations::new());
-    }
-
-    cx.solver.solve();
-    cx.widen_procedure_selves();
-    // A parameter that is only read or only written gets the same type in both directions.
-    let calls = call_parameters(cx.input.model);
-    for (_, r) in cx
-        .refs
-        .clone()
-        .into_iter()
-        .filter(|(parameter, _)| !calls.contains(parameter))
-    {
-        cx.solver.try_unify(r.read, r.write);
-    }
-    // The program that runs the system can supply any string in a constant.
-    for t in cx.constants.clone() {
-        cx.solver.generalize_strings(t, 0);
-    }
-    let recursive = cx.recursive_locations();
-    (cx.finalize(), recursive)
+    cx.model();
+    cx.solve_graph();
+    cx.finalize()
 }
 
 /// Returns the parameters that are mapped via `Call`, whose argument and result are unrelated.
@@ -213,7 +176,7 @@ fn receives_value(model: &Model, parameter: VariableId) -> bool {
 }
 
 impl Generator<'_> {
-    fn model(&mut self, untyped: &DynamicLocations) {
+    fn model(&mut self) {
         let model = self.input.model.clone();
         self.declared_constraints(&model);
         for n in 0..model.operators.len() {
@@ -222,7 +185,7 @@ impl Generator<'_> {
                 .parameters
                 .iter()
                 .any(|p| model.bound(*p).arity > 0);
-            if is_replaced && self.solver.uses_graph {
+            if is_replaced {
                 continue;
             }
 
@@ -236,20 +199,13 @@ impl Generator<'_> {
             if let VariableKind::Ref(count) = v.kind {
                 let indices = (0..count).map(|_| self.solver.fresh()).collect();
                 let id = VariableId(n as u32);
-                let mut side = || {
-                    if untyped.contains(&TypedLocation::Variable(id)) {
-                        self.solver.term(Term::Dynamic)
-                    } else {
-                        self.solver.fresh()
-                    }
-                };
                 let r = RefTypeVars {
                     indices,
-                    read: side(),
-                    write: side(),
+                    read: self.solver.fresh(),
+                    write: self.solver.fresh(),
                 };
                 // If an indexed parameter gets a value, its own type is that of the whole value.
-                if !(self.solver.uses_graph && count > 0 && receives_value(&model, id)) {
+                if count == 0 || !receives_value(&model, id) {
                     self.solver.require_same(self.variables[n], r.read);
                 }
                 self.apply_ref_annotation(v.span, &r);
@@ -290,12 +246,7 @@ impl Generator<'_> {
                 // The program supplies this operator, so its signature is inferred from its uses.
                 let parameters = (0..c.arity).map(|_| self.solver.fresh()).collect();
                 let result = self.solver.fresh();
-                let operator = self.solver.term(Term::Operator(parameters, result));
-                if self.solver.uses_graph {
-                    self.constants[n] = operator;
-                } else {
-                    self.solver.require_same(self.constants[n], operator);
-                }
+                self.constants[n] = self.solver.term(Term::Operator(parameters, result));
             }
             if let Some(t) = self.configured_type(model, ConstantId(n as u32)) {
                 self.solver.flow(self.constants[n], t);
@@ -387,15 +338,10 @@ impl Generator<'_> {
                 let e = self.expr(e);
                 self.solver.flow(t, e);
             }
-            Initial::Element(e) if self.solver.uses_graph => {
+            Initial::Element(e) => {
                 let set = self.expr(e);
                 let element = self.element_of(set);
                 self.solver.flow(t, element);
-            }
-            Initial::Element(e) => {
-                let e = self.expr(e);
-                let set = self.solver.term(Term::Set(t));
-                self.solver.flow(set, e);
             }
         }
     }
@@ -423,7 +369,7 @@ impl Generator<'_> {
                     let t = self.expr(e);
                     self.solver.flow(self.variables[parameter.index()], t);
                 }
-                (Argument::Value(e), Some(r)) if self.solver.uses_graph => {
+                (Argument::Value(e), Some(r)) => {
                     let shared = self
                         .uses
                         .iter()
@@ -434,11 +380,6 @@ impl Generator<'_> {
                     };
                     self.assign(whole, &[], e);
                     self.mapping_use(*mapping, *parameter, whole, false, r);
-                }
-                (Argument::Value(e), Some(r)) => {
-                    let t = self.expr(e);
-                    self.solver.flow(self.variables[parameter.index()], t);
-                    self.mapping_use(*mapping, *parameter, t, false, r);
                 }
                 (Argument::Ref(g, ..), Some(r)) => {
                     let t = self.variables[g.index()];
@@ -464,7 +405,6 @@ impl Generator<'_> {
     ) {
         let macros = &self.input.model.mapping_macros;
         let declaration = |id: Option<MappingMacroId>| id.map(|id| macros[id.index()].declaration);
-        let is_expansion = declaration(mapping) != mapping;
         let mut alike = self.uses.iter().filter(|u| {
             let same = u.types.indices.len() == r.indices.len();
             declaration(u.mapping) == declaration(mapping)
@@ -483,20 +423,13 @@ impl Generator<'_> {
             self.solver.require_same(types.read, r.read);
             self.solver.require_same(types.write, r.write);
         }
-        let own_type = self.self_type;
-        // The processes that share a macro may have identifiers of different types.
-        match (self_type, is_expansion || self.solver.uses_graph) {
-            (Some(shared), _) if self.share_self(mapping, shared) => return,
-            (Some(shared), _) => {
-                let key = (mapping, variable, r.indices.len());
-                self.uses
-                    .retain(|u| (u.mapping, u.variable, u.types.indices.len()) != key);
-                self.self_type = self.solver.fresh_supertype(shared);
-                self.solver.flow(self.self_type, own_type);
-            }
-            (None, true) => self.self_type = self.solver.fresh_supertype(own_type),
-            (None, false) => {}
+        if let Some(shared) = self_type {
+            return self.share_self(mapping, shared);
         }
+
+        // The processes that share a macro may have identifiers of different types.
+        let own_type = self.self_type;
+        self.self_type = self.solver.fresh_supertype(own_type);
         let stored = self.stored(of, &r);
         let mut read = Vec::new();
         let mut write = Vec::new();
@@ -524,9 +457,7 @@ impl Generator<'_> {
                 self.mapping_steps(&read, r.read);
                 self.mapping_steps(&write, stored);
                 self.mapped = None;
-                if self.solver.uses_graph {
-                    self.note_samples(self.input.model.mapping_macros[id.index()].standard, &read);
-                }
+                self.note_samples(self.input.model.mapping_macros[id.index()].standard, &read);
             }
         }
         let self_type = std::mem::replace(&mut self.self_type, own_type);
@@ -548,15 +479,13 @@ impl Generator<'_> {
         let mut stored = variable;
         for i in &r.indices {
             // A resource must accept every key, including those that this archetype never uses.
-            if self.solver.uses_graph {
-                let keys = self.solver.term(Term::Set(*i));
-                let text = self.solver.string();
-                self.solver.require(Constraint::Domain {
-                    f: stored,
-                    out: keys,
-                    text,
-                });
-            }
+            let keys = self.solver.term(Term::Set(*i));
+            let text = self.solver.string();
+            self.solver.require(Constraint::Domain {
+                f: stored,
+                out: keys,
+                text,
+            });
 
             let out = self.solver.fresh();
             let written = true;

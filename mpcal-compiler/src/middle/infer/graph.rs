@@ -1,4 +1,4 @@
-//! The solver of edition 2: subtyping at the outermost level of a type, and unification below it.
+//! The solver: subtyping at the outermost level of a type, and unification below it.
 //!
 //! In: the terms and constraints that [`Solver`] has recorded. Out: the same terms, solved.
 //!
@@ -8,7 +8,6 @@
 //! be wrapped on its way, but a collection is never converted.
 //!
 //! Every rule only adds information, so the order of the model's text does not affect a type that its values determine.
-//! The rules of edition 1 lack that property, and must stay as they are because programs depend on their results.
 
 mod cycles;
 mod rules;

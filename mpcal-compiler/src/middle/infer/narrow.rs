@@ -24,9 +24,9 @@ pub(super) enum NarrowingSubject {
     /// all its reads return the same value until it is written.
     Read(VariableId),
     SelfId,
-    /// A field such as `m.value`, which only edition 2 narrows.
+    /// A field such as `m.value`.
     Field(Box<NarrowingSubject>, Symbol),
-    /// An entry such as `store[key]`, which only edition 2 narrows.
+    /// An entry such as `store[key]`.
     Entry(Box<[NarrowingSubject; 2]>),
 }
 
@@ -102,10 +102,11 @@ impl Generator<'_> {
         match e.kind {
             ExprKind::Variable(id) => Some(NarrowingSubject::Variable(id)),
             ExprKind::SelfId => Some(NarrowingSubject::SelfId),
-            ExprKind::Field(ref record, name) if self.solver.uses_graph => Some(
-                NarrowingSubject::Field(Box::new(self.subject(record)?), name),
-            ),
-            ExprKind::Index(ref function, ref key) if self.solver.uses_graph => {
+            ExprKind::Field(ref record, name) => Some(NarrowingSubject::Field(
+                Box::new(self.subject(record)?),
+                name,
+            )),
+            ExprKind::Index(ref function, ref key) => {
                 let parts = [self.subject(function)?, self.subject(key)?];
                 Some(NarrowingSubject::Entry(Box::new(parts)))
             }

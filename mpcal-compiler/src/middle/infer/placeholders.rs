@@ -1,6 +1,6 @@
 //! The model values that mean "no value", such as `Nil` and `NoVal`.
 //!
-//! In edition 2, each is a variant beside the other values of a type, even if those are model values too.
+//! Each is a variant beside the other values of a type, even if those are model values too.
 
 use std::collections::BTreeSet;
 

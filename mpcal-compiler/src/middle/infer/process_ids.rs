@@ -8,30 +8,16 @@ use crate::ir::normal::{End, MappingBody};
 use crate::ir::resolved::{ExprKind, MappingMacroId, Model};
 
 impl Generator<'_> {
-    /// Lets the current archetype share a typed copy of `mapping`, in which `self` has the type `shared`. Returns
-    /// `false` if that copy cannot hold the archetype's ids.
-    pub(super) fn share_self(&mut self, mapping: Option<MappingMacroId>, shared: TypeId) -> bool {
-        let uses_self =
-            mapping.is_some_and(|id| mentions_self(&self.input.normal.mapping_macros[id.index()]));
-        if self.solver.uses_graph && !uses_self {
-            return true;
-        }
-
-        // A type that belongs to no archetype can be widened without affecting one.
-        if !self.selves.contains(&shared) {
+    /// Lets the current archetype share a typed copy of `mapping`, in which `self` has the type `shared`.
+    pub(super) fn share_self(&mut self, mapping: Option<MappingMacroId>, shared: TypeId) {
+        if mapping.is_some_and(|id| mentions_self(&self.input.normal.mapping_macros[id.index()])) {
             self.solver.flow(shared, self.self_type);
-            return true;
         }
-
-        let is_unifiable = self.solver.unifiable(shared, self.self_type, 0);
-        self.solver.try_unify(shared, self.self_type);
-        is_unifiable || !uses_self
     }
 
-    /// Widens `self` in each procedure whose uses imply a type that the ids of a caller do not have, and solves again.
+    /// Lets `self` in each procedure hold the ids of its callers.
     pub(super) fn widen_procedure_selves(&mut self) {
         let normal = self.input.normal;
-        let mut is_widened = false;
         for (body, caller) in normal.archetypes.iter().zip(self.selves.clone()) {
             let mut callees = BTreeSet::new();
             let mut pending: Vec<_> = body.sections.iter().collect();
@@ -48,17 +34,8 @@ impl Generator<'_> {
 
             for callee in callees {
                 let callee_self = self.procedure_selves[callee.index()];
-                if self.solver.uses_graph {
-                    self.solver.flow(callee_self, caller);
-                } else if !self.solver.unifiable(callee_self, caller, 0) {
-                    self.solver.flow(callee_self, caller);
-                    is_widened = true;
-                }
+                self.solver.flow(callee_self, caller);
             }
-        }
-
-        if is_widened {
-            self.solver.solve();
         }
     }
 

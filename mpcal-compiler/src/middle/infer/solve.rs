@@ -1,12 +1,10 @@
-//! The constraint solver: type variables in a union-find structure, and the fixed-point iteration over constraints.
+//! The type variables of inference, and the constraints between them.
 //!
 //! A value *flows* from the expression that produces it into the locations that hold it. This is subtyping, not
 //! unification: a location that cannot hold the value is widened, and the value keeps its type. So a variable that
 //! holds `Nil` or an integer does not make every integer that is assigned to it optional.
 //!
-//! Constraints are applied until no type changes. The rules are in `rules` and `flow`.
-//!
-//! This is the solver of edition 1. Its results must not change, because programs name the types that it infers.
+//! Constraints are only recorded here. `graph` solves them, and writes the solution back into the terms.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
@@ -71,7 +69,7 @@ pub(super) struct RecordRow {
     pub(super) foreign: bool,
     /// The name of the type alias that declares this record type, if any.
     pub(super) name: Option<Symbol>,
-    /// The field after which edition 2 names the variants.
+    /// The field after which the variants are named.
     pub(super) discriminant: Option<Symbol>,
     /// The union-find parent pointer. If this record type was merged into another, this is the other type's index in
     /// `Solver::rows`.
@@ -84,9 +82,9 @@ pub(super) enum Constraint {
     /// A subtyping constraint: the type `place` must be able to hold every value of the type `from`. For `x := e`,
     /// `place` is the type of `x`, and `from` is the type of `e`.
     Flow { place: TypeId, from: TypeId },
-    /// A flow that may convert the elements of a set. Only edition 2 tells it from [`Constraint::Flow`].
+    /// A [`Constraint::Flow`] that may convert the elements of a set.
     Copied { place: TypeId, from: TypeId },
-    /// `out = left @@ right` in edition 2, where the operands may be records.
+    /// `out = left @@ right`, where the operands may be records.
     Merged {
         left: TypeId,
         right: TypeId,
@@ -160,14 +158,10 @@ pub(super) enum Constraint {
     },
 }
 
-/// The maximum number of passes that the solver makes over the type constraints. After the last pass, two types that a
-/// constraint relates may still differ. The Rust back end then inserts a conversion between them.
-const MAX_ROUNDS: usize = 100;
-
 /// The maximum nesting depth of a type, which bounds recursion over cyclic types.
 pub(super) const MAX_DEPTH: usize = 32;
 
-/// The constraint solver of type inference. It holds the type variables and the constraints between them. It also holds
+/// The constraint system of type inference. It holds the type variables and the constraints between them. It also holds
 /// two tables that types refer to by index: the record types, and the sets of strings and model values.
 #[derive(Default)]
 pub(super) struct Solver {
@@ -178,15 +172,8 @@ pub(super) struct Solver {
     /// The name of each opaque set, keyed by the name of its type in annotations.
     pub(super) opaque: BTreeMap<Symbol, Symbol>,
     pub(super) constraints: Vec<Constraint>,
-    /// `true` in edition 2, where constraints are only recorded here, and solved by `graph`.
-    pub(super) uses_graph: bool,
     /// The type variables whose types the user gave in a `@type` annotation. The solver never widens these types.
     pinned: HashSet<TypeId>,
-    /// `true` if the current pass over the constraints has changed a type, so the solver has not reached a fixed point.
-    pub(super) changed: bool,
-    /// `true` while the solver infers unknown types from their uses, which is its backward pass. For example, in
-    /// `x := e`, an `e` of unknown type then takes the type of `x`.
-    pub(super) backwards: bool,
 }
 
 impl Solver {
@@ -303,41 +290,6 @@ impl Solver {
         row
     }
 
-    /// Returns the index of the current representative of `self.tags[row]`, a type of strings or model values, as in
-    /// union-find.
-    ///
-    /// Merging two such types links one to the other, and this method follows those links to the end. It returns `row`
-    /// itself if that type has no link.
-    pub(super) fn find_tag_row(&self, mut row: usize) -> usize {
-        while let Some(next) = self.tags[row].link {
-            row = next;
-        }
-        row
-    }
-
-    /// Records that the inference variable `t` has the type `term`, replacing its previous type. Does nothing if the
-    /// type of `t` is fixed by a type annotation in the model.
-    pub(super) fn set(&mut self, t: TypeId, term: Term) {
-        let root = self.find(t);
-        if !self.pinned.contains(&root) {
-            self.terms[root.0] = term;
-            self.changed = true;
-        }
-    }
-
-    /// Makes `from` an alias of `to`: the union operation of the union-find structure.
-    pub(super) fn link(&mut self, from: TypeId, to: TypeId) {
-        let from = self.find(from);
-        let to = self.find(to);
-        if from != to {
-            self.terms[from.0] = Term::Link(to);
-            self.changed = true;
-            if self.pinned.remove(&from) {
-                self.pinned.insert(to);
-            }
-        }
-    }
-
     pub(super) fn children(&self, term: &Term) -> Vec<TypeId> {
         match term {
             Term::Set(a) | Term::Seq(a) | Term::Range(a) => vec![*a],
@@ -349,10 +301,7 @@ impl Solver {
                 .values()
                 .copied()
                 .collect(),
-            Term::Tags(row) => self.tags[self.find_tag_row(*row)]
-                .payload
-                .into_iter()
-                .collect(),
+            Term::Tags(row) => self.tags[*row].payload.into_iter().collect(),
             Term::Kinds(kinds) => kinds.values().copied().collect(),
             Term::Free
             | Term::Link(_)
@@ -363,26 +312,9 @@ impl Solver {
         }
     }
 
-    /// Performs the occurs check: returns `true` if `inner` occurs in `outer`, or if `outer` is too deep to search.
-    pub(super) fn occurs(&self, inner: TypeId, outer: TypeId, depth: usize) -> bool {
-        let outer = self.find(outer);
-        if outer == inner || depth > 2 * MAX_DEPTH {
-            return true;
-        }
-        self.children(&self.terms[outer.0])
-            .into_iter()
-            .any(|c| self.occurs(inner, c, depth + 1))
-    }
-
-    /// Returns a new type that can hold a value of any of the types `items`. If two of those types cannot be unified,
-    /// the result is the dynamic type, which holds any TLA+ value. The types in `items` do not change.
+    /// Returns a new type that can hold a value of any of the types `items`.
     pub(super) fn common_supertype(&mut self, items: &[TypeId]) -> TypeId {
-        let agree = self.uses_graph
-            || items
-                .iter()
-                .enumerate()
-                .all(|(n, a)| items[n + 1..].iter().all(|b| self.unifiable(*a, *b, 0)));
-        let common = self.term(if agree { Term::Free } else { Term::Dynamic });
+        let common = self.fresh();
         for item in items {
             self.flow(common, *item);
         }
@@ -416,85 +348,18 @@ impl Solver {
         self.require(Constraint::Same(a, b));
     }
 
-    /// Adds `constraint` to the solver, and applies it once with the types that are known so far. Every pass of `solve`
-    /// applies it again.
+    /// Records `constraint`.
     pub(super) fn require(&mut self, constraint: Constraint) {
-        if !self.uses_graph {
-            self.apply(&constraint);
-        }
         self.constraints.push(constraint);
-    }
-
-    /// Unifies `a` and `b` if they are unifiable, and otherwise leaves both unchanged.
-    pub(super) fn try_unify(&mut self, a: TypeId, b: TypeId) {
-        if self.unifiable(a, b, 0) {
-            self.unify(a, b);
-        }
-    }
-
-    /// Allows arbitrary strings wherever the type `t` allows specific string literals. For example, a set of `"a"` or
-    /// `"b"` becomes a set of strings.
-    pub(super) fn generalize_strings(&mut self, t: TypeId, depth: usize) {
-        if depth > MAX_DEPTH {
-            return;
-        }
-        let term = self.get(t).clone();
-        if let Term::Tags(row) = term {
-            let row = self.find_tag_row(row);
-            self.tags[row].any_string |= self.tags[row].has_strings();
-        }
-        self.children(&term)
-            .into_iter()
-            .for_each(|c| self.generalize_strings(c, depth + 1));
     }
 
     /// Records that the model compares values of type `t` with a fixed string or model value. If `t` is a set type,
     /// this is recorded for its elements.
     pub(super) fn mark_compared(&mut self, t: TypeId) {
         match self.get(t).clone() {
-            Term::Tags(row) => {
-                let row = self.find_tag_row(row);
-                self.tags[row].compared = true;
-            }
+            Term::Tags(row) => self.tags[row].compared = true,
             Term::Set(element) => self.mark_compared(element),
             _ => {}
-        }
-    }
-
-    /// Applies the constraints until a fixed point, for at most [`MAX_ROUNDS`] passes.
-    ///
-    /// A forward pass propagates types from values to the locations that hold them. When it changes nothing, a backward
-    /// pass infers unknown types from their uses. If that also changes nothing, the solver picks one constraint that is
-    /// waiting for an unknown type, preferring a field access. It gives the unknown type a default, and continues.
-    pub(super) fn solve(&mut self) {
-        for _ in 0..MAX_ROUNDS {
-            self.changed = false;
-            let constraints = std::mem::take(&mut self.constraints);
-            let mut blocked = None;
-            for c in &constraints {
-                if !self.apply(c) && (blocked.is_none() || matches!(c, Constraint::Field { .. })) {
-                    blocked = blocked
-                        .filter(|w| matches!(w, Constraint::Field { .. }))
-                        .or(Some(c.clone()));
-                }
-            }
-            // Applying a constraint may have added constraints on component types.
-            let new = std::mem::replace(&mut self.constraints, constraints);
-            self.constraints.extend(new);
-            if !self.changed {
-                // Infer the types that are still unknown from their uses.
-                self.backwards = true;
-                self.constraints.clone().iter().for_each(|c| {
-                    self.apply(c);
-                });
-                self.backwards = false;
-            }
-            if !self.changed {
-                match blocked {
-                    Some(c) => self.apply_default(&c),
-                    None => return,
-                }
-            }
         }
     }
 }

@@ -24,9 +24,6 @@ pub(super) struct TagRow {
     /// The type of the values that are neither strings nor model values, if this is an optional type. For "`Nil` or an
     /// integer", it is the integer type.
     pub(super) payload: Option<TypeId>,
-    /// The union-find parent pointer. If this type was merged into another `TagRow`, this is the other row's index in
-    /// `Solver::tags`.
-    pub(super) link: Option<usize>,
 }
 
 impl TagRow {
@@ -35,58 +32,9 @@ impl TagRow {
         self.any_string || self.names.iter().any(|t| matches!(t, Tag::Str(_)))
     }
 
-    /// Returns `true` if this set of values includes no strings.
-    ///
-    /// Only model values can be the `None`-like cases of an optional type. TLC can compare a model value with a value
-    /// of any kind, but it cannot do so for a string.
-    pub(super) fn only_models(&self) -> bool {
-        !self.has_strings()
-    }
-
-    /// Splits this type in two, and returns `(model values, strings)`. If this is an optional type, the type of its
-    /// other values (`payload`) is in neither result.
-    pub(super) fn split(&self) -> (Self, Self) {
-        let of = |strings: bool| Self {
-            names: self
-                .names
-                .iter()
-                .filter(|t| matches!(t, Tag::Str(_)) == strings)
-                .cloned()
-                .collect(),
-            any_string: strings && self.any_string,
-            any_model: !strings && self.any_model,
-            compared: self.compared,
-            ..Self::default()
-        };
-        (of(false), of(true))
-    }
-
     /// Returns `true` if this type allows no string and no model value. It may still allow other values through
     /// `payload`.
     pub(super) fn is_empty(&self) -> bool {
         self.names.is_empty() && !self.any_string && !self.any_model
-    }
-
-    /// Returns `true` if this type and `other` can be merged into one type. An optional type, such as "`Nil` or an
-    /// integer", cannot be merged with a type that allows strings.
-    pub(super) fn can_merge(&self, other: &Self) -> bool {
-        !(self.has_strings() && other.payload.is_some()
-            || other.has_strings() && self.payload.is_some())
-    }
-
-    /// Returns `true` if this type and `other` allow exactly the same strings and model values.
-    pub(super) fn same_names(&self, other: &Self) -> bool {
-        self.names == other.names
-            && self.any_string == other.any_string
-            && self.any_model == other.any_model
-    }
-
-    /// Extends this type with the strings and model values that `other` allows. The field `other.payload` is not
-    /// merged.
-    pub(super) fn absorb(&mut self, other: Self) {
-        self.names.extend(other.names);
-        self.any_string |= other.any_string;
-        self.any_model |= other.any_model;
-        self.compared |= other.compared;
     }
 }

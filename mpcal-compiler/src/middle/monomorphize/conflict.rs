@@ -49,7 +49,7 @@ impl<'t> Conflicts<'t> {
         self.within(a, b, MAX_DEPTH)
     }
 
-    /// Returns `true` if two types differ in more than the identity of their records. In edition 2, sharing
+    /// Returns `true` if two types differ in more than the identity of their records. Sharing
     /// an operator would then widen the collections of its callers.
     pub(super) fn differ(&self, a: &Type, b: &Type) -> bool {
         self.differ_within(a, b, MAX_DEPTH)

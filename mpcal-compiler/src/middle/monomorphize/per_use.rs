@@ -9,7 +9,6 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::conflict::Conflicts;
 use super::{copy, each_expr, retire, visit};
-use crate::base::edition::Edition;
 use crate::base::fresh_name::fresh_name;
 use crate::ir::normal::Normal;
 use crate::ir::resolved::dependencies::referenced_operators;
@@ -21,7 +20,7 @@ use crate::middle::infer::{Types, infer, is_empty};
 /// each call the next one twice would need exponentially many.
 const MAX_COPIES_PER_USE: usize = 8;
 
-/// The maximum number of expressions in all copies, which keeps inference below its limit on type variables.
+/// The maximum number of expressions in all copies, which bounds the time of inference.
 const MAX_COPIED_EXPRS: u32 = 25_000;
 
 /// Gives each operator one copy for each group of uses whose record and enum types agree.
@@ -80,7 +79,7 @@ pub(super) fn specialize(model: &mut Model, normal: &mut Normal) {
 
 /// Returns `true` if the uses of an operator can pass record or enum types to each other.
 fn may_merge_types(model: &Model, definition: &Definition, types: &Types) -> bool {
-    if definition.parameters.is_empty() && model.edition >= Edition::Second {
+    if definition.parameters.is_empty() {
         // A use may convert a scalar or the elements of a set, but it shares any other structure with the definition.
         let is_shared = |t: &Type| {
             matches!(
@@ -90,9 +89,6 @@ fn may_merge_types(model: &Model, definition: &Definition, types: &Types) -> boo
         };
         return is_empty(model, &definition.body)
             || types.of(definition.body.id).any(&[], 0, &is_shared);
-    }
-    if definition.parameters.is_empty() {
-        return matches!(&definition.body.kind, ExprKind::Set(items) | ExprKind::Tuple(items) if items.is_empty());
     }
 
     let is_scalar = |t: &&Type| matches!(t, Type::Bool | Type::Int);
@@ -189,10 +185,10 @@ fn representatives(
         let mut groups: Vec<(OperatorId, Vec<Vec<&Type>>)> = Vec::new();
         for (id, signature) in copies {
             let fits = |other: &Vec<&Type>| {
-                !other.iter().zip(&signature).any(|(a, b)| {
-                    conflicts.between(a, b)
-                        || (model.edition >= Edition::Second && conflicts.differ(a, b))
-                })
+                !other
+                    .iter()
+                    .zip(&signature)
+                    .any(|(a, b)| conflicts.between(a, b) || conflicts.differ(a, b))
             };
             let position = groups
                 .iter()

@@ -3,7 +3,6 @@
 use super::sets::{is_composite, is_primitive};
 use super::terms::{as_filter, builtin, children, is_path};
 use super::{Intrinsic, Planner};
-use crate::base::edition::Edition;
 use crate::base::operators::Op;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{Expr, ExprKind, LetDefinition};
@@ -105,8 +104,7 @@ impl Planner<'_> {
                     ))
                 );
 
-        self.written.model.edition >= Edition::Second
-            && has_no_model_value
+        has_no_model_value
             && matches!(self.ty(element), Type::Optional(..))
             && !(self.may_be_unassigned)(element)
     }

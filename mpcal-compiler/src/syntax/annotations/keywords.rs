@@ -1,7 +1,7 @@
 //! The table of annotations: one row for each keyword, with its rule of placement and syntax.
 //!
-//! The rules differ in details, and must not be unified. If a comment starts or stops counting as `@durable` or
-//! `@edition`, a released model stores other data. With `@crashes` or `@pin`, its verdict describes another system.
+//! The rules differ in details, and must not be unified. If a comment starts or stops counting as `@durable`, a
+//! released model stores other data. With `@crashes` or `@pin`, its verdict describes another system.
 //!
 //! A released model may use any other word in its prose. A new annotation that changes a model's meaning therefore has a
 //! [fixed word](Keyword::fixed_word), and any other new one is [`Claim::Unchecked`].
@@ -44,7 +44,7 @@ keywords! {
     CRASHES:    "@crashes",            crashes,            ByPass,    ": 1;",                "in the model or its configuration";
     DEFAULT:    "@default:",           rest_of_line,       All,       ": retries = 0;",      "in the model";
     DURABLE:    "@durable",            durable,            ByPass,    "",                    "directly above a variable or an archetype";
-    EDITION:    "@edition:",           edition,            ByPass,    ": 2;",                "in the model's file";
+    EDITION:    "@edition:",           edition,            Unchecked, ": 2;",                "in the model's file";
     FAIR:       "@fair: branches;",    alone_on_line,      All,       ": branches;",         "directly above an `either`";
     GHOST:      "@ghost",              proof_names,        Unchecked, ": history;",          "in the configuration";
     HISTORY:    "@history: unstored;", whole_line_comment, ByPass,    ": unstored;",         "directly above a global variable";
@@ -53,7 +53,7 @@ keywords! {
     PIN:        "@pin",                proof_names,        Unchecked, ": N;",                "in the configuration";
     RUST:       "@rust:",              rust,               ByPass,    ": Bytes;",            "directly above a constant";
     SMALL:      "@small:",             names,              All,       ": votes;",            "in the model";
-    SPECIALIZE: "@specialize",         final_comment,      ByPass,    "",                    "in the model's file";
+    SPECIALIZE: "@specialize",         final_comment,      Unchecked, "",                    "in the model's file";
     TYPE:       "@type:",              anywhere,           ByPass,    ": Int;",              "directly above a declaration";
     TYPE_ALIAS: "@typeAlias:",         anywhere,           All,       ": id = Int;",         "in the model";
     UNINDEXED:  "@unindexed:",         names,              Unchecked, ": jobs;",             "in the model";

@@ -281,7 +281,7 @@ pub(super) fn completed(algorithm: &Algorithm, wrapper: &Wrapper) -> String {
     edits.apply()
 }
 
-/// Returns the file in edition 2, extending the modules of `wrapper` and `standard`, and declaring `constant`.
+/// Returns the file, extending the modules of `wrapper` and `standard`, and declaring `constant`.
 pub(super) fn with_header(
     algorithm: &Algorithm,
     wrapper: &Wrapper,
@@ -316,9 +316,6 @@ pub(super) fn with_header(
         .and_then(|name| algorithm.tokens_from(name.span.end).first());
     if let Some(dashes) = header_end {
         let mut lines = String::new();
-        if !source.text.contains("@edition:") {
-            lines += "\n\\* @edition: 2;";
-        }
         if module.extends.is_empty() && !missing.is_empty() {
             lines += &format!("\nEXTENDS {}{declaration}", missing.join(", "));
         }

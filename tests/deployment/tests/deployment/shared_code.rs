@@ -8,7 +8,7 @@ pub(crate) mod motley {
 }
 
 /// Compiles a process that runs `statements` on two maps of different records.
-fn compile(definitions: &str, statements: &str, specializes: bool) -> Compilation {
+fn compile(definitions: &str, statements: &str) -> Compilation {
     let text = format!(
         r"---- MODULE m ----
 EXTENDS Naturals, Sequences, TLC
@@ -21,7 +21,6 @@ Without(f, k) == [x \in DOMAIN f \ {{k}} |-> f[x]]
 ===="
     );
     Compilation::new(Source::new("m.tla", text), &|_| None, Options::default())
-        .with_specialized_operators(specializes)
 }
 
 const BOTH: &str = "jobs := F(jobs); running := F(running);";
@@ -43,19 +42,12 @@ fn an_operator_keeps_the_records_of_its_uses_apart() {
             "print LET First(f) == f[1] IN First(jobs).payload + First(running).token;",
         ),
     ] {
-        for specializes in [false, true] {
-            let compilation = compile(definitions, statements, specializes);
-            let rust = compilation
-                .rust()
-                .unwrap_or_else(|| panic!("{}", compilation.report(false)));
-            let has_both = rust.contains("pub payload: i64") && rust.contains("pub token: i64");
-            assert_eq!(
-                has_both,
-                specializes,
-                "{definitions}\n{}",
-                compilation.types().unwrap()
-            );
-        }
+        let compilation = compile(definitions, statements);
+        let rust = compilation
+            .rust()
+            .unwrap_or_else(|| panic!("{}", compilation.report(false)));
+        let has_both = rust.contains("pub payload: i64") && rust.contains("pub token: i64");
+        assert!(has_both, "{definitions}\n{}", compilation.types().unwrap());
     }
 }
 
@@ -67,13 +59,12 @@ fn the_output_has_one_copy_per_type() {
     let compilation = compile(
         &format!("F0(f) == Without(f, 1)\n{chain}F(f) == F24(f)"),
         &BOTH.repeat(2),
-        true,
     );
     assert_eq!(compilation.rust().unwrap().matches("fn without").count(), 2);
 }
 
 #[test]
-fn the_annotation_specializes_operators() {
+fn generated_code_has_a_type_for_each_use() {
     assert_eq!(
         motley::Jobs { payload: 1 }.payload,
         motley::Running { token: 1 }.token

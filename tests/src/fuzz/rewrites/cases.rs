@@ -44,8 +44,6 @@ const ARGUMENTS: [&str; 9] = ["k", "j", "s", "t", "f", "g", "q", "pairs", "rows"
 pub struct Case {
     /// The statements.
     pub text: String,
-    /// The edition in which they are compiled.
-    pub edition: u64,
     /// `true` if `docs/differences.md` lets generated code fail where TLC does not: in an update outside a domain, or in
     /// an unused argument of a recursive or community operator.
     pub may_stop: bool,
@@ -113,8 +111,8 @@ impl Case {
 
     /// Generates the case for `seed`.
     ///
-    /// Consecutive seeds start with each production in turn. These rounds alternate between the editions. The first two
-    /// of every six have the simplest operands, so that their differences need no shrinking. Every second six pass a
+    /// Consecutive seeds start with each production in turn. The first two of every six such rounds
+    /// have the simplest operands, so that their differences need no shrinking. Every second six pass a
     /// variable as a lazy argument.
     #[must_use]
     pub fn new(seed: u64) -> Self {
@@ -141,7 +139,6 @@ impl Case {
             text: text.replace(['?', '\''], ""),
             may_stop: text.contains('?'),
             may_skip: text.split('\'').skip(1).any(starts_with_filter),
-            edition: 1 + round % 2,
         }
     }
 }

@@ -102,7 +102,7 @@ const VARIABLES: [(&str, &[&str]); 19] = [
 ];
 
 /// Compiles a model whose first step chooses one of the labels `case0`, `case1` and so on.
-pub(super) fn compile(steps: &[&str], edition: u64) -> Compilation {
+pub(super) fn compile(steps: &[&str]) -> Compilation {
     let is_large = LARGE.iter().any(|name| steps.concat().contains(name));
     let input_count = if is_large {
         LARGE_INPUT_COUNT
@@ -140,7 +140,6 @@ pub(super) fn compile(steps: &[&str], edition: u64) -> Compilation {
     let text = format!(
         r#"---- MODULE m ----
 EXTENDS Integers, Sequences, FiniteSets, TLC, Bags, BagsExt, Bitwise, FiniteSetsExt, Folds, Functions, SequencesExt, TLCExt
-\* @edition: {edition};
 CONSTANT Nil
 {operators}
 (* --mpcal m {{

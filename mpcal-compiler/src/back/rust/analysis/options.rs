@@ -1,11 +1,10 @@
 //! The choice of the optional types that are spelled `Option`.
 //!
-//! In edition 2, "a `T` or `Nil`" is an `Option<T>`. Other placeholders keep an enum of their own, because a stored or
+//! "A `T` or `Nil`" is an `Option<T>`. Other placeholders keep an enum of their own, because a stored or
 //! logged value must name its model value, and `None` can have only one name.
 
 use std::collections::BTreeSet;
 
-use crate::base::edition::Edition;
 use crate::ir::normal::Normal;
 use crate::ir::production;
 use crate::ir::resolved::{ExprKind, Model};
@@ -15,10 +14,6 @@ use crate::middle::strictness::code_of;
 
 /// Returns the indices in `types.enums` of the types that are an `Option`.
 pub(crate) fn find(model: &Model, normal: &Normal, types: &Types) -> BTreeSet<usize> {
-    if model.edition < Edition::Second {
-        return BTreeSet::new();
-    }
-
     let mut ordered = chosen_types(model, normal, types);
     ordered.extend(types.records.iter().flat_map(compared_across_variants));
     let is_option = |id: &usize| {

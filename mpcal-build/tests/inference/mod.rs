@@ -1,15 +1,13 @@
-//! The types, warnings and renames of edition 2.
+//! The inferred Rust types, and the warnings about them.
 
 use crate::project::Project;
 
 const SAMPLES: &str = r#"[key : {"a", "b"}, n : 1..2]"#;
 
-/// Returns a project with one service in `e1.tla` and `e2.tla`, which runs `step` for each request `r` of `choices`.
+/// Returns a project with one service in `m.tla`, which runs `step` for each request `r` of `choices`.
 fn service(variables: &str, step: &str, choices: &str) -> Project {
-    let [first, second] = [1, 2].map(|edition| {
-        format!(
-            r"---- MODULE e{edition} ----
-\* @edition: {edition};
+    let model = format!(
+        r"---- MODULE m ----
 EXTENDS Integers, Sequences, TLC, SequencesExt
 CONSTANTS Nil, NULL, NoVal, Held, Workers, Unset, Supplied(_)
 ASSUME 1 \in Nat \ {{0}}
@@ -26,23 +24,17 @@ Keep(q, item) == Append(q, item)
   process (a = 1) == instance A(ref requests) mapping requests via Requests({choices});
 }} *)
 ===="
-        )
-    });
+    );
     let constants =
         "CONSTANTS Nil = Nil NULL = NULL NoVal = NoVal Held = Held Workers = {w1, w2} Unset = 0";
-    Project::new(&[
-        ("e1.tla", &first),
-        ("e1.cfg", constants),
-        ("e2.tla", &second),
-        ("e2.cfg", constants),
-    ])
+    Project::new(&[("m.tla", &model), ("m.cfg", constants)])
 }
 
-/// Asserts that the module of edition 2 has no `Value`, and that its code has each of `parts`.
+/// Asserts that the module has no `Value`, and that its code has each of `parts`.
 #[track_caller]
 fn assert_generates(project: &Project, parts: &[&str]) {
     let rust = project
-        .expect("rust --deny untyped e2.tla", 0, "")
+        .expect("rust --deny untyped m.tla", 0, "")
         .replace("rt::", "");
     let code = rust
         .lines()
@@ -109,7 +101,7 @@ fn a_value_or_nil_is_an_option_unless_choose_sees_its_order() {
 #[test]
 fn an_unconfigured_constant_is_not_taken_for_a_set_of_itself() {
     let project = service("x = {}", "x := Unset; x := {Unset}", SAMPLES);
-    std::fs::remove_file(project.path("e2.cfg")).unwrap();
+    std::fs::remove_file(project.path("m.cfg")).unwrap();
     assert_generates(&project, &["unset: Atom", "x: AtomOrSet"]);
 }
 
@@ -181,7 +173,7 @@ fn records_keep_their_fields() {
 }
 
 #[test]
-fn record_sets_name_their_variants_and_diff_lists_the_renames() {
+fn record_sets_name_their_variants() {
     let choices = r#"[type : {"add"}, amount : 1..2] \cup [type : {"read"}]"#;
     let project = service(
         "x = Nil",
@@ -189,13 +181,6 @@ fn record_sets_name_their_variants_and_diff_lists_the_renames() {
         choices,
     );
     assert_generates(&project, &["pub enum Request { Read, Add {"]);
-
-    project.expect("diff e1.tla e2.tla", 0, "`IntOrNil` to `Option<i64>`");
-    project.expect(
-        "diff e1.tla e2.tla",
-        0,
-        "`Message::Amount { amount, type }` to `Request::Add { amount }`",
-    );
 }
 
 #[test]
@@ -204,28 +189,17 @@ fn diff_refuses_an_edit_that_gives_a_variant_another_string() {
     let project = service("x = 0", step, r#"[op : {"+", "-"}]"#);
     let step = format!(r#"{step} [] r.op = "*" -> 3"#);
     let edited = service("x = 0", &step, r#"[op : {"+", "-", "*"}]"#);
-    std::fs::copy(edited.path("e2.tla"), project.path("new.tla")).unwrap();
+    std::fs::copy(edited.path("m.tla"), project.path("new.tla")).unwrap();
 
     let line = r#"reassigned: `RequestOp::Empty` meant `"+"`, and now means `"*"`"#;
-    project.expect("diff e2.tla new.tla", 1, line);
-    project.expect("diff --only storage e2.tla new.tla", 0, line);
-    project.expect("diff --json e2.tla new.tla", 1, r#""name":"Empty""#);
-    project.expect("diff --ignore RequestOp e2.tla new.tla", 0, "wire: safe");
+    project.expect("diff m.tla new.tla", 1, line);
+    project.expect("diff --only storage m.tla new.tla", 0, line);
+    project.expect("diff --json m.tla new.tla", 1, r#""name":"Empty""#);
+    project.expect("diff --ignore RequestOp m.tla new.tla", 0, "wire: safe");
 }
 
 #[test]
-fn diff_accepts_the_switch_but_not_an_edit_that_comes_with_it() {
-    let step = r"if (r.key \in DOMAIN x) { x[r.key] := 1 } else { x := (r.key :> 1) @@ x }";
-    let project = service("x = <<>>", step, SAMPLES);
-    project.expect("diff --durable A e1.tla e2.tla", 0, "`IntOrStr` to `Str`");
-
-    let edited = service("x = <<>>", &step.replace('1', "TRUE"), SAMPLES);
-    std::fs::copy(edited.path("e2.tla"), project.path("e2.tla")).unwrap();
-    project.expect("diff --durable A e1.tla e2.tla", 1, "breaking[storage]");
-}
-
-#[test]
-fn samples_narrow_a_request_only_in_edition_1_and_with_a_warning() {
+fn samples_do_not_narrow_a_string() {
     for step in [
         "x := r.key",
         r#"await r.key \in {"a", "b"}"#,
@@ -233,12 +207,12 @@ fn samples_narrow_a_request_only_in_edition_1_and_with_a_warning() {
     ] {
         let project = service("x = Nil", step, SAMPLES);
         assert_generates(&project, &["key: Str"]);
-        project.expect("check --deny strict e1.tla", 0, "warning[narrowed-request]");
+        project.expect("check --deny narrowed-request m.tla", 0, "");
     }
 
     let tests_all = service("x = 0", r#"await r \in {"a", "b"}"#, r#"{"a", "b"}"#);
     assert_generates(&tests_all, &["{ A, B, }"]);
-    tests_all.expect("check --deny narrowed-request e1.tla", 0, "");
+    tests_all.expect("check --deny narrowed-request m.tla", 0, "");
 }
 
 #[test]
@@ -282,10 +256,10 @@ fn a_variant_that_the_samples_may_lack_gets_a_warning() {
             "reads the field `ttl`",
         ),
     ] {
-        service("x = 0", step, choices).expect("check --deny strict e2.tla", 1, reason);
+        service("x = 0", step, choices).expect("check --deny strict m.tla", 1, reason);
 
         let declared = service("x = 0", step, &format!("{choices}, {choices}"));
-        declared.expect("check --deny narrowed-request e2.tla", 0, "");
+        declared.expect("check --deny narrowed-request m.tla", 0, "");
     }
 }
 
@@ -350,18 +324,6 @@ fn other_placeholders_are_inferred_like_nil() {
 }
 
 #[test]
-fn the_switch_changes_the_hash_even_if_no_message_changes() {
-    let project = service("x = 0", "x := r", "{1}");
-    let [first, second] = ["rust e1.tla", "rust e2.tla"].map(|command| {
-        let rust = project.expect(command, 0, "");
-        rust.lines()
-            .find(|line| line.contains("const MODEL_HASH"))
-            .map(str::to_owned)
-    });
-    assert_ne!(first, second);
-}
-
-#[test]
 fn a_dynamic_value_gets_a_warning_at_its_cause() {
     for (step, cause) in [
         ("x := {Supplied(1)}", "`Supplied`"),
@@ -369,7 +331,7 @@ fn a_dynamic_value_gets_a_warning_at_its_cause() {
         ("x := defaultInitValue", "`x`"),
         ("print r.n[1]", "print r.n[1]"),
     ] {
-        let report = service("x = {}", step, SAMPLES).expect("check e2.tla", 0, "[untyped]");
+        let report = service("x = {}", step, SAMPLES).expect("check m.tla", 0, "[untyped]");
         assert!(
             report.split_once("[untyped]").unwrap().1.contains(cause),
             "{report}"
@@ -378,17 +340,39 @@ fn a_dynamic_value_gets_a_warning_at_its_cause() {
 }
 
 #[test]
-fn a_correct_annotation_is_accepted_in_either_edition() {
+fn a_correct_annotation_is_accepted() {
     for initial in ["<<>>", "Empty", "[a |-> 1]", r"[k \in {} |-> {}]"] {
         let variables = format!("\\* @type: Str -> Int;\nx = {initial}");
         let project = service(&variables, "x := (r.key :> r.n) @@ x", SAMPLES);
-        for file in ["e1.tla", "e2.tla"] {
-            project.expect(&format!("rust {file}"), 0, "x: rt::Function<rt::Str, i64>");
-        }
+        project.expect("rust m.tla", 0, "x: rt::Function<rt::Str, i64>");
     }
     service("\\* @type: Str -> Int;\nx = {}", "skip", SAMPLES).expect(
-        "check e2.tla",
+        "check m.tla",
         1,
         "annotation-mismatch",
     );
+}
+
+#[test]
+fn the_annotations_of_released_models_have_no_effect() {
+    let rust = |comment: &str, flags: &str| {
+        let project = service(&format!("{comment}\nx = Nil"), "x := r.n", SAMPLES);
+        project.expect(&format!("rust {flags} m.tla"), 0, "x: Option<i64>")
+    };
+
+    let plain = rust("", "");
+    assert_eq!(rust(r"\* @edition: 2;", ""), plain);
+    assert_eq!(rust(r"\* @specialize", ""), plain);
+    assert_eq!(rust("", "--specialize-operators"), plain);
+}
+
+#[test]
+fn all_mentions_of_an_alias_have_one_rust_type() {
+    let variables = r"\* @typeAlias: job = { n: Int };
+\* @type: Seq($job);
+waiting = <<>>;
+\* @type: Seq($job);
+running = <<>>";
+    let step = "waiting := <<[n |-> r.n]>>; running := <<[n |-> 0]>>";
+    assert_types(variables, step, &["waiting: Seq<Job>", "running: Seq<Job>"]);
 }
