@@ -47,8 +47,8 @@ pub enum RequestError {
     /// The call timed out after the node had dropped a reply that it could not pair with a call. The request may have been
     /// executed.
     #[error(
-        "a call timed out after the node dropped a reply that it could not pair, so other callers may have got the \
-         wrong reply: if requests overlap, copy the field `requestId` from each request to its reply"
+        "a call timed out after the node dropped a reply that it could not pair: if requests overlap, \
+         copy the field `requestId` from each request to its reply"
     )]
     AmbiguousReply,
 }

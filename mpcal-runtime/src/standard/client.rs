@@ -1,13 +1,13 @@
 //! The resources for the mapping macros `Requests` and `Replies`, and the handle through which an application calls
 //! them.
 //!
-//! Each request travels with a correlation key. A process remembers the key of the request that it read last, and its
-//! replies travel with that key. A field `requestId` takes precedence.
+//! Each request travels with a correlation key. A process remembers the key of its only open call, and its next
+//! reply travels with that key. A field `requestId` takes precedence.
 
 mod pairing;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
 use self::pairing::Pairing;
@@ -18,7 +18,7 @@ use crate::host::{self, Warnings};
 use crate::resource::{AnswerError, Backlog, Client, Input, InputSender, SizeLimit, input};
 use crate::txn::mapping::{Durability, MappingMacro};
 use crate::txn::section::Section;
-use crate::value::pairing::NO_KEY;
+use crate::value::pairing::{AMBIGUOUS, NO_KEY};
 use crate::value::{Data, Schema, Value};
 
 /// The record field that pairs a reply with its request.
@@ -31,8 +31,9 @@ const ID_FIELD: &str = "requestId";
 ///
 /// * A reply with a field `requestId` answers the request with the same `requestId`. A model that works on several
 ///   requests at once must copy that field. If a request's `requestId` is 0, the handle replaces it with a new number.
-/// * Any other reply answers the request that the replying process read last. In a generated node, a process whose
-///   requests can overlap is treated more strictly: a reply that could answer several calls is logged and dropped.
+/// * Any other reply answers the process's only open call. If the process has read a request while a call was open, its
+///   replies are logged and dropped until it has answered all of them. Use [`send`](Self::send) for a request that gets
+///   no reply, because such a call would stay open.
 ///
 /// A reply is delivered once its step is durable. It is dropped if no call waits for it.
 ///
@@ -91,13 +92,13 @@ struct HandleState<Request: Data, Reply: Data> {
     replies: Backlog<(Value, Reply)>,
     /// `true` if the type of the requests allows the field `requestId`.
     may_have_id: bool,
+    /// `true` if the type of the replies allows that field.
+    reply_may_have_id: bool,
     /// `true` if every reply has that field, so that a process need not remember the key of its request.
     is_paired_by_id: bool,
     next_key: AtomicI64,
-    /// The number of dropped replies without a `requestId` that were ambiguous, or followed another reply to their call.
+    /// The number of dropped replies without a `requestId` that could answer several requests.
     dropped_count: Arc<AtomicU64>,
-    /// `true` if a checked call may return [`RequestError::AmbiguousReply`]. Released programs expect a time-out.
-    returns_ambiguity: AtomicBool,
     warnings: Warnings,
     pairings: PairingTable,
 }
@@ -110,8 +111,7 @@ trait Pairings: Send + Sync {
 
 impl<Request: Data, Reply: Data> Pairings for HandleState<Request, Reply> {
     fn of(&self, process: &Value) -> Option<Pairing> {
-        let pairing = self.pairings.of(process);
-        (!self.is_paired_by_id || pairing.is_overlapping()).then_some(pairing)
+        (!self.is_paired_by_id).then(|| self.pairings.of(process))
     }
 }
 
@@ -153,8 +153,8 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
             sender.clone(),
             receiver,
             move |(key, reply): &(Value, Reply)| id_of(reply).unwrap_or_else(|| key.clone()),
-            move |(key, reply): &(Value, Reply)| {
-                if *key != NO_KEY && id_of(reply).is_none() {
+            move |(key, _): &(Value, Reply)| {
+                if *key == AMBIGUOUS {
                     counter.fetch_add(1, Ordering::Relaxed);
                 }
             },
@@ -168,10 +168,10 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
             requests,
             replies,
             may_have_id: may_have_id::<Request>(),
+            reply_may_have_id,
             is_paired_by_id: Reply::schema().is_some_and(|schema| requires_id(&schema)),
             next_key: AtomicI64::new(first_key),
             dropped_count,
-            returns_ambiguity: AtomicBool::new(false),
             warnings: Warnings::default(),
             pairings: PairingTable::default(),
         });
@@ -203,6 +203,7 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
     pub fn replies(&self) -> ReplyQueue<Reply> {
         ReplyQueue {
             queue: self.state.replies.clone(),
+            may_have_id: self.state.reply_may_have_id,
             pairing: self.pairing(),
         }
     }
@@ -241,7 +242,7 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
         let outcome = self.exchange(key, request, limit).await;
 
         outcome.map_err(|(error, is_ambiguous)| {
-            if is_ambiguous && self.state.returns_ambiguity.load(Ordering::Relaxed) {
+            if is_ambiguous {
                 RequestError::AmbiguousReply
             } else {
                 error.into()
@@ -263,8 +264,6 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
             Err(error) => error,
         };
 
-        // A surplus reply alone may be a notification. Beside an unanswered call, it shows requests that overlap, even
-        // in a process that the compiler took for sequential.
         let is_ambiguous = error == AnswerError::TimedOut
             && state.dropped_count.load(Ordering::Relaxed) > dropped_before;
         if is_ambiguous {
@@ -273,11 +272,6 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
                 .local(&RequestError::AmbiguousReply.to_string());
         }
         Err((error, is_ambiguous))
-    }
-
-    /// Lets checked calls return [`RequestError::AmbiguousReply`].
-    pub(crate) fn return_ambiguity(&self) {
-        self.state.returns_ambiguity.store(true, Ordering::Relaxed);
     }
 
     /// Submits `request` without waiting for a reply. Waits while the queue is full. A request that is too large is
@@ -375,6 +369,7 @@ impl<T: Data> MappingMacro for RequestQueue<T> {
 /// The resource to which an archetype writes the replies for a [`ClientHandle`]. A write waits while the queue is full.
 pub struct ReplyQueue<T: Data> {
     queue: Backlog<(Value, T)>,
+    may_have_id: bool,
     pairing: PairingCache,
 }
 
@@ -392,7 +387,10 @@ impl<T: Data> MappingMacro for ReplyQueue<T> {
 
     fn write(&mut self, section: &mut Section, (): &(), reply: T) -> StepResult<()> {
         let key = match self.pairing.of(section) {
-            Some(pairing) => pairing.on_reply(section)?,
+            Some(pairing) => {
+                let id = self.may_have_id.then(|| reply.dynamic_field(ID_FIELD));
+                pairing.on_reply(section, id.flatten())?
+            }
             None => NO_KEY,
         };
         self.queue.write(section, &(), (key, reply))

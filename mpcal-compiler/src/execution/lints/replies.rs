@@ -8,16 +8,15 @@ use std::collections::{BTreeMap, BinaryHeap, HashSet};
 use std::rc::Rc;
 
 use mpcal_values::Value;
-use mpcal_values::pairing::{NO_KEY, Pairing, Rule};
+use mpcal_values::pairing::{NO_KEY, Pairing};
 
 use crate::base::diagnostic::Diagnostic;
 use crate::base::source::Span;
 use crate::compilation::Compilation;
 use crate::execution::interpreter::paths::{PathAccess, PathFinder};
 use crate::execution::interpreter::program::{Program, State};
-use crate::ir::normal::Normal;
 use crate::ir::requests::overlap;
-use crate::ir::resolved::{Model, Standard};
+use crate::ir::resolved::Standard;
 use crate::ir::standard::Kind;
 use crate::ir::storage::ProcessStorage;
 use crate::ir::trees::Trees;
@@ -72,7 +71,6 @@ impl Compilation {
 
 /// A process declaration that the lint neither reports nor clears.
 struct Suspect {
-    rule: Rule,
     /// `true` if a reply without an id can follow overlapping requests, in the search or after a crash.
     may_overlap: bool,
 }
@@ -85,19 +83,18 @@ fn suspects(Trees { model, normal }: &Trees, has_crashes: bool) -> BTreeMap<usiz
 
         // The search has no crashes. After one, a process can forget a request whose answer is still on its way.
         let may_crash = has_crashes || !storage.mapped_via(Kind::Crash).is_empty();
-        let may_forget = may_crash && has_volatile_state(model, normal, &storage);
+        let may_forget = may_crash && overlap::has_volatile_state(model, normal, &storage);
         let may_restart = may_forget && !storage.is_durable;
 
-        let rule = match overlap::find(model, normal, &storage) {
+        match overlap::find(model, normal, &storage) {
             Some(reply) if reply.is_certain => continue,
-            Some(_) => Rule::Overlapping,
-            None if overlap::is_possible(model, normal, &storage, may_restart) => Rule::Sequential,
+            Some(_) => {}
+            None if overlap::is_possible(model, normal, &storage, may_restart) => {}
             None => continue,
-        };
+        }
         suspects.insert(
             declaration,
             Suspect {
-                rule,
                 may_overlap: may_forget,
             },
         );
@@ -123,23 +120,6 @@ fn always_replies_with_id(typed: &TypedModel, declaration: usize) -> bool {
     types.records[*record].always_has_field(&ID_FIELD.into())
 }
 
-/// Returns `true` if a crash can change the label of a process, or one of its plain variables.
-fn has_volatile_state(model: &Model, normal: &Normal, storage: &ProcessStorage<'_>) -> bool {
-    let position = storage.process.archetype.index();
-    let has_one_label =
-        normal.archetypes[position].sections.len() == 1 && normal.procedures.is_empty();
-
-    let archetype = &model.archetypes[position];
-    let mut variables = archetype.parameters.iter().chain(&archetype.locals);
-    let loses_variable = variables.any(|id| {
-        let is_plain = storage
-            .parameter(*id)
-            .is_none_or(|stored| stored.mapping.is_none());
-        is_plain && storage.loses(*id) && !storage.fixed.contains(id)
-    });
-    loses_variable || !(storage.is_durable || has_one_label)
-}
-
 /// The callers that wait for one process.
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
 struct Callers {
@@ -155,7 +135,7 @@ impl Callers {
     fn after(mut self, suspect: &mut Suspect, accesses: &[PathAccess]) -> Option<Self> {
         for access in accesses {
             if access.standard.map(Standard::kind) == Some(Kind::Requests) {
-                self.pairing.on_request(suspect.rule, CALL);
+                self.pairing.on_request(CALL);
                 self.count += 1;
             }
             if access.standard.map(Standard::kind) != Some(Kind::Replies) || self.count == 0 {
@@ -166,20 +146,13 @@ impl Callers {
             let has_id = access.value.field(ID_FIELD).is_ok();
             suspect.may_overlap |= !has_id && (self.count > 1 || self.pairing.key == NO_KEY);
 
-            let is_delivered = self.pairing.on_reply(suspect.rule) == CALL || has_id;
+            let is_delivered = self.pairing.on_reply() == CALL || has_id;
             if !is_delivered && !self.has_used_id {
                 return None;
             }
             self.count -= usize::from(is_delivered);
             self.has_used_id |= has_id;
-
-            // The node may still hold the key of a call that has ended, and a reply with that key reaches no caller.
-            if has_id || suspect.rule == Rule::Sequential {
-                self.pairing.key = NO_KEY;
-            }
         }
-
-        self.pairing.reads.clear();
         Some(self)
     }
 }

@@ -32,7 +32,6 @@ pub(crate) fn find(
 
 /// Returns `true` if some path, whatever its conditions, may reply without an id while an earlier request is
 /// unanswered. Only a run can tell if that path is taken. With `may_restart`, a path can start again at any label.
-#[cfg(feature = "interpret")]
 pub(crate) fn is_possible(
     model: &Model,
     normal: &Normal,
@@ -40,6 +39,27 @@ pub(crate) fn is_possible(
     may_restart: bool,
 ) -> bool {
     search(model, normal, storage, false, may_restart).is_some()
+}
+
+/// Returns `true` if a crash can change the label of a process, or one of its plain variables.
+pub(crate) fn has_volatile_state(
+    model: &Model,
+    normal: &Normal,
+    storage: &ProcessStorage<'_>,
+) -> bool {
+    let position = storage.process.archetype.index();
+    let has_one_label =
+        normal.archetypes[position].sections.len() == 1 && normal.procedures.is_empty();
+
+    let archetype = &model.archetypes[position];
+    let mut variables = archetype.parameters.iter().chain(&archetype.locals);
+    let loses_variable = variables.any(|id| {
+        let is_plain = storage
+            .parameter(*id)
+            .is_none_or(|stored| stored.mapping.is_none());
+        is_plain && storage.loses(*id) && !storage.fixed.contains(id)
+    });
+    loses_variable || !(storage.is_durable || has_one_label)
 }
 
 fn search(
@@ -107,7 +127,7 @@ fn search(
 }
 
 /// Returns `true` if `e` or an operator that it uses builds a record with the field `requestId`.
-fn mentions_id(model: &Model, e: &Expr) -> bool {
+pub(crate) fn mentions_id(model: &Model, e: &Expr) -> bool {
     let mut has_field = |e: &Expr| match &e.kind {
         ExprKind::Record(fields) | ExprKind::RecordSet(fields) => {
             fields.iter().any(|(name, _)| *name == "requestId")

@@ -126,18 +126,10 @@ impl Usage {
             .extend(has_open_count.then(|| self.own_pattern()));
     }
 
-    /// Declares that the process's requests can overlap. If `is_durable`, its unanswered calls survive a crash.
-    fn expect_overlap(
-        &self,
-        core: &NodeCore,
-        pairings: &PairingTable,
-        is_durable: bool,
-    ) -> Result<()> {
-        let open_count = is_durable.then(|| {
-            let stored = core.stored_name(&self.own_pattern(), Some(&self.id))?;
-            Ok::<_, Error>(Durable::new(&core.wal()?, &stored, 0)?)
-        });
-        pairings.expect_overlap(self.id.clone(), open_count.transpose()?);
+    /// Keeps the number of the process's open calls in the log.
+    fn store_open_count(&self, core: &NodeCore, pairings: &PairingTable) -> Result<()> {
+        let stored = core.stored_name(&self.own_pattern(), Some(&self.id))?;
+        pairings.recover(self.id.clone(), Durable::new(&core.wal()?, &stored, 0)?);
         Ok(())
     }
 
@@ -170,8 +162,8 @@ pub struct RequestParameter<'p, 'a, I, R, W> {
     is_declared: bool,
     /// `true` if the process shares its queue with no other.
     is_private: bool,
-    /// `Some` if requests can overlap, with `true` if unanswered requests survive a crash.
-    overlap: Option<bool>,
+    /// `true` if the process may answer a request from before a crash while a later one is open.
+    has_open_count: bool,
 }
 
 impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
@@ -196,9 +188,9 @@ impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
         self
     }
 
-    /// Declares that the process may read a request before it has answered the previous one.
-    pub fn overlapping(mut self, is_durable: bool) -> Self {
-        self.overlap = Some(is_durable);
+    /// Declares that the process may answer a request from before a crash while a later one is open.
+    pub fn overlapping_across_crashes(mut self) -> Self {
+        self.has_open_count = true;
         self
     }
 
@@ -224,7 +216,7 @@ impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
             self.queue_name(),
             self.parameter.usage.name
         );
-        let has_open_count = self.overlap == Some(true);
+        let has_open_count = self.has_open_count;
         let survey = |usage: &Usage, plan: &mut Plan| usage.survey_client(plan, has_open_count);
         self.parameter.bind(
             survey,
@@ -232,9 +224,8 @@ impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
                 let client = core.shared(&name, || {
                     Ok::<_, Error>(ClientHandle::<R, A>::new(usage.capacity(start)))
                 })?;
-                client.return_ambiguity();
-                if let Some(is_durable) = self.overlap {
-                    usage.expect_overlap(core, client.pairings(), is_durable)?;
+                if has_open_count {
+                    usage.store_open_count(core, client.pairings())?;
                 }
 
                 let queue = client.requests();
@@ -305,7 +296,7 @@ impl<'p, 'a, I: Data, R: Data, W: Data> Parameter<'p, 'a, I, R, W> {
             accepted: None,
             is_declared: false,
             is_private: false,
-            overlap: None,
+            has_open_count: false,
         }
     }
 }

@@ -12,7 +12,7 @@ use crate::txn::cell::{Cell, CellHeader};
 use crate::txn::mapping::MappingMacro;
 use crate::txn::section::Section;
 use crate::value::Value;
-use crate::value::pairing::{self, AMBIGUOUS, NO_KEY, Rule};
+use crate::value::pairing::{self, AMBIGUOUS, NO_KEY};
 
 /// The pairing state of each process that uses a handle.
 #[derive(Default)]
@@ -23,113 +23,81 @@ impl PairingTable {
         let mut table = self.0.lock();
         table
             .entry(process.clone())
-            .or_insert_with(Pairing::sequential)
+            .or_insert_with(|| Pairing::new(None))
             .clone()
     }
 
-    /// Declares that `process` may read a request before it has answered the previous one. `open_count` stores the
-    /// number of its unanswered calls, if it still answers them after a crash.
-    pub(crate) fn expect_overlap(&self, process: Value, open_count: Option<Durable<i64>>) {
+    /// Declares that `process` still answers its calls after a crash. `open_count` stores their number.
+    pub(crate) fn recover(&self, process: Value, open_count: Durable<i64>) {
         self.0
             .lock()
-            .insert(process, Pairing::overlapping(open_count));
+            .insert(process, Pairing::new(Some(open_count)));
     }
 }
 
 /// The pairing state of one process. Clones share it.
 #[derive(Clone)]
 pub(super) struct Pairing {
-    /// The key of the request that the next reply answers.
-    key: Shared<Value>,
-    /// `None` if the process works on one request at a time.
-    overlap: Option<Overlap>,
+    /// The fields of [`pairing::Pairing`].
+    state: Shared<(Value, i64)>,
+    stored_count: Option<Durable<i64>>,
+    warning: Arc<WarningCell>,
 }
 
-/// The additional state of a process that may read a request before it has answered the previous one.
-#[derive(Clone)]
-struct Overlap {
-    /// The number of calls that the process has read and not answered.
-    open_count: Counter,
-    step: Arc<StepCell>,
-}
+/// A cell without shared state, which logs an ambiguous reply once its step has committed.
+struct WarningCell(Arc<CellHeader>);
 
-#[derive(Clone)]
-enum Counter {
-    Volatile(Shared<i64>),
-    Durable(Durable<i64>),
-}
-
-impl Counter {
-    fn variable(&mut self) -> &mut dyn MappingMacro<Index = (), Read = i64, Write = i64> {
-        match self {
-            Self::Volatile(variable) => variable,
-            Self::Durable(variable) => variable,
-        }
-    }
-}
-
-/// A cell without shared state, which remembers the events of the current step.
-struct StepCell(Arc<CellHeader>);
-
-#[derive(Default)]
-struct StepEvents {
-    /// See [`pairing::Pairing::reads`].
-    reads: Vec<(Value, Value)>,
-    /// The id of the process, if it has written an ambiguous reply.
-    ambiguous: Option<Value>,
-}
-
-impl Cell for StepCell {
-    type Staged = StepEvents;
+impl Cell for WarningCell {
+    /// The id of the process that has replied.
+    type Staged = Option<Value>;
 
     fn core(&self) -> &Arc<CellHeader> {
         &self.0
     }
 
-    fn commit(&self, _: &mut StepEvents) {}
+    fn commit(&self, _: &mut Option<Value>) {}
 
-    fn committed(&self, events: &mut StepEvents) {
-        if let Some(process) = &events.ambiguous {
+    fn committed(&self, process: &mut Option<Value>) {
+        if let Some(process) = process {
             log_warning(&format!(
                 "dropping a reply of process {process}, which has overlapping requests and does not say which one it \
-                 answers: copy the field `requestId` from each request to its reply"
+                 answers: copy the field `requestId` from each request to its reply, or use `send` for a request that \
+                 gets no reply"
             ));
         }
     }
 }
 
 impl Pairing {
-    fn sequential() -> Self {
+    fn new(stored_count: Option<Durable<i64>>) -> Self {
+        let open_count = stored_count.as_ref().map_or(0, Durable::load);
         Self {
-            key: Shared::new(NO_KEY),
-            overlap: None,
+            state: Shared::new((NO_KEY, open_count)),
+            stored_count,
+            warning: Arc::new(WarningCell(CellHeader::new())),
         }
-    }
-
-    fn overlapping(open_count: Option<Durable<i64>>) -> Self {
-        let open_count =
-            open_count.map_or_else(|| Counter::Volatile(Shared::new(0)), Counter::Durable);
-        let step = Arc::new(StepCell(CellHeader::new()));
-        Self {
-            key: Shared::new(NO_KEY),
-            overlap: Some(Overlap { open_count, step }),
-        }
-    }
-
-    pub(super) fn is_overlapping(&self) -> bool {
-        self.overlap.is_some()
     }
 
     /// Records that the process has read the request with `key`.
     pub(super) fn on_request(&mut self, section: &mut Section, key: Value) -> StepResult<()> {
-        self.update(section, |state, rule| state.on_request(rule, key))
+        self.update(section, |state| state.on_request(key))
     }
 
-    /// Records a reply, and returns the key of the request that it answers.
-    pub(super) fn on_reply(&mut self, section: &mut Section) -> StepResult<Value> {
+    /// Records a reply, which may have an `id`. Returns the key with which the reply travels.
+    pub(super) fn on_reply(
+        &mut self,
+        section: &mut Section,
+        id: Option<Value>,
+    ) -> StepResult<Value> {
+        if let Some(id) = id {
+            self.update(section, |state| state.on_reply_with_id(&id))?;
+            return Ok(NO_KEY);
+        }
+
         let key = self.update(section, pairing::Pairing::on_reply)?;
-        if let Some(overlap) = self.overlap.as_ref().filter(|_| key == AMBIGUOUS) {
-            section.stage(&overlap.step).ambiguous = Some(section.process().clone());
+        if key == AMBIGUOUS {
+            let process = section.process().clone();
+            *section.stage(&self.warning) = Some(process);
         }
         Ok(key)
     }
@@ -138,33 +106,19 @@ impl Pairing {
     fn update<T>(
         &mut self,
         section: &mut Section,
-        event: impl FnOnce(&mut pairing::Pairing, Rule) -> T,
+        event: impl FnOnce(&mut pairing::Pairing) -> T,
     ) -> StepResult<T> {
-        let mut state = pairing::Pairing {
-            key: self.key.read(section, &())?,
-            ..pairing::Pairing::default()
-        };
+        let (key, open_count) = self.state.read(section, &())?;
+        let mut state = pairing::Pairing { key, open_count };
+        let result = event(&mut state);
 
-        let result = if let Some(overlap) = &mut self.overlap {
-            let open_count = overlap.open_count.variable();
-            let previous_count = open_count.read(section, &())?;
-            state.open_count = previous_count;
-            state.reads = std::mem::take(&mut section.stage(&overlap.step).reads);
-
-            let result = event(&mut state, Rule::Overlapping);
-            section.stage(&overlap.step).reads = state.reads;
-
-            // A durable write costs a record in the log.
-            if state.open_count != previous_count {
-                open_count.write(section, &(), state.open_count)?;
+        // The key changes only with the count.
+        if state.open_count != open_count {
+            if let Some(stored_count) = &mut self.stored_count {
+                stored_count.write(section, &(), state.open_count)?;
             }
-            result
-        } else {
-            event(&mut state, Rule::Sequential)
-        };
-
-        if state.key != *self.key.get(section) {
-            self.key.write(section, &(), state.key)?;
+            self.state
+                .write(section, &(), (state.key, state.open_count))?;
         }
         Ok(result)
     }

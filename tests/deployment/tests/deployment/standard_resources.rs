@@ -214,19 +214,33 @@ async fn the_holder_stops_relying_on_a_lease_before_the_grantor_is_free() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_reply_answers_the_request_that_was_read_last() {
+async fn a_reply_without_an_id_is_dropped_while_an_earlier_call_is_open() {
     let client = ClientHandle::<i64, i64>::new(4);
     let mut requests = client.requests();
     let mut replies = client.replies();
     let server = async {
         sleep(SECOND).await;
-        let _ignored = read(&mut requests).await.unwrap();
-        let number = read(&mut requests).await.unwrap();
-        write(&mut replies, 2 * number).await.unwrap();
+        let earlier = read(&mut requests).await.unwrap();
+        let step = commit(|section| {
+            requests.read(section, &())?;
+            replies.write(section, &(), earlier)
+        });
+        step.await.unwrap();
     };
     let (first, second, ()) =
         tokio::join!(biased; client.call(1, 5 * SECOND), client.call(2, 5 * SECOND), server);
-    assert_eq!((first, second), (Err(AnswerError::TimedOut), Ok(4)));
+    assert_eq!([first, second], [Err(AnswerError::TimedOut); 2]);
+
+    // Once both calls are answered, the next one gets its reply. A request without a caller needs none.
+    write(&mut replies, 2).await.unwrap();
+    client.send(3).await;
+    let server = async {
+        sleep(SECOND).await;
+        let _unanswered = read(&mut requests).await.unwrap();
+        let number = read(&mut requests).await.unwrap();
+        write(&mut replies, number).await.unwrap();
+    };
+    assert_eq!(tokio::join!(client.call(4, 5 * SECOND), server).0, Ok(4));
 }
 
 #[tokio::test(start_paused = true)]

@@ -62,24 +62,35 @@ impl Emitter<'_> {
             facts.extend(quote!(.private()));
         }
 
-        if let Some(reply) = overlap::find(self.written.0, self.written.1, &instance.storage) {
-            let links: Vec<_> = instance
-                .storage
-                .parameters
-                .iter()
-                .filter_map(ParameterStorage::delivery)
-                .collect();
-            let has_only_durable_links =
-                !links.is_empty() && links.iter().all(|link| *link == Delivery::Durable);
-            let keeps_all_calls = instance.storage.is_durable || has_only_durable_links;
-
-            // A durable count of open calls never returns to 0 if a crash loses one of them, and late replies are then
-            // dropped. That is better than giving a stored request's reply to a caller from after the restart.
-            let is_durable = keeps_all_calls || (reply.is_certain && instance.storage.recovers());
-            facts.extend(quote!(.overlapping(#is_durable)));
+        if self.overlaps_across_crashes(instance, &slot.request_sets()?) {
+            facts.extend(quote!(.overlapping_across_crashes()));
         }
 
         (!facts.is_empty()).then(|| quote!(.for_requests() #facts))
+    }
+
+    /// Returns `true` if the node must store the number of the process's open calls.
+    ///
+    /// That number never returns to 0 if a crash loses a call, and replies without an id are then dropped. That is better
+    /// than giving a stored request's reply to a caller from after the restart.
+    fn overlaps_across_crashes(&self, instance: &Instance<'_>, sets: &RequestSets<'_>) -> bool {
+        let (model, normal, storage) = (self.written.0, self.written.1, &instance.storage);
+        let Some(reply) = overlap::find(model, normal, storage) else {
+            // A crash loses no call of a process that keeps all its state.
+            return storage.recovers()
+                && !overlap::has_volatile_state(model, normal, storage)
+                && !overlap::mentions_id(model, sets.choices)
+                && overlap::is_possible(model, normal, storage, false);
+        };
+
+        let links: Vec<_> = storage
+            .parameters
+            .iter()
+            .filter_map(ParameterStorage::delivery)
+            .collect();
+        let has_only_durable_links =
+            !links.is_empty() && links.iter().all(|link| *link == Delivery::Durable);
+        storage.is_durable || has_only_durable_links || (reply.is_certain && storage.recovers())
     }
 
     /// Generates the test for the accepted requests, which are either declared or the only ones that cannot fail.
