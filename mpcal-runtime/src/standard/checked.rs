@@ -119,7 +119,7 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
 impl<Request: Data, Reply: Data> CheckedClient<Request, Reply> {
     /// Submits `request`, and waits at most `limit` for its reply.
     ///
-    /// A `requestId` other than 0 must be [unique across restarts](ClientHandle#choosing-your-own-ids).
+    /// The set of accepted requests must allow any `requestId`, because the request is checked with its fresh one.
     ///
     /// # Errors
     /// Fails at once if the request is too large or not known to be accepted, and otherwise like [`ClientHandle::call`].
@@ -127,7 +127,28 @@ impl<Request: Data, Reply: Data> CheckedClient<Request, Reply> {
     /// # Cancel safety
     /// Dropping the future has the same effect as a time-out.
     pub async fn call(&self, request: Request, limit: Duration) -> Result<Reply, RequestError> {
-        self.client.call_checked(self.admit(request)?, limit).await
+        let call = self.client.with_fresh_id(request)?;
+        self.filter.check(&call.request)?;
+        self.client.call_checked(call, limit).await
+    }
+
+    /// Calls like [`call`](Self::call), but passes the `requestId` to the model unchanged. Never use an id for two
+    /// different requests.
+    ///
+    /// # Errors
+    /// Fails at once if the request is too large or not known to be accepted, and otherwise like
+    /// [`ClientHandle::call_with_id`].
+    ///
+    /// # Cancel safety
+    /// Dropping the future has the same effect as a time-out.
+    pub async fn call_with_id(
+        &self,
+        request: Request,
+        limit: Duration,
+    ) -> Result<Reply, RequestError> {
+        self.filter.check(&request)?;
+        let call = self.client.with_chosen_id(request);
+        self.client.call_checked(call, limit).await
     }
 
     /// Submits `request` without waiting for a reply. Waits while the queue is full.
@@ -138,15 +159,10 @@ impl<Request: Data, Reply: Data> CheckedClient<Request, Reply> {
     /// # Cancel safety
     /// This method is cancel safe. If the future is dropped, the request was not submitted.
     pub async fn send(&self, request: Request) -> Result<(), RequestError> {
-        self.client.send(self.admit(request)?).await;
+        let (call, _) = self.client.prepare(request);
+        self.filter.check(&call.request)?;
+        self.client.submit(call.request).await;
         Ok(())
-    }
-
-    /// Checks the request as the process will read it, with its final `requestId`.
-    fn admit(&self, request: Request) -> Result<Request, RequestError> {
-        let (_, request) = self.client.with_key(request);
-        self.filter.check(&request)?;
-        Ok(request)
     }
 }
 

@@ -5,6 +5,7 @@
 //! reply travels with that key. A field `requestId` takes precedence.
 
 mod pairing;
+mod request_id;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
@@ -19,10 +20,7 @@ use crate::resource::{AnswerError, Backlog, Client, Input, InputSender, SizeLimi
 use crate::txn::mapping::{Durability, MappingMacro};
 use crate::txn::section::Section;
 use crate::value::pairing::{AMBIGUOUS, NO_KEY};
-use crate::value::{Data, Schema, Value};
-
-/// The record field that pairs a reply with its request.
-const ID_FIELD: &str = "requestId";
+use crate::value::{Data, Value};
 
 /// A handle that sends requests to archetypes and waits for their replies. Clones share the same queues.
 ///
@@ -30,7 +28,8 @@ const ID_FIELD: &str = "requestId";
 /// one of them. The handle pairs a reply with its request in one of two ways:
 ///
 /// * A reply with a field `requestId` answers the request with the same `requestId`. A model that works on several
-///   requests at once must copy that field. If a request's `requestId` is 0, the handle replaces it with a new number.
+///   requests at once must copy that field. The handle gives the model a fresh id, and puts the caller's id back into
+///   the reply, so callers may choose any ids.
 /// * Any other reply answers the process's only open call. If the process has read a request while a call was open, its
 ///   replies are logged and dropped until it has answered all of them. Use [`send`](Self::send) for a request that gets
 ///   no reply, because such a call would stay open.
@@ -39,15 +38,6 @@ const ID_FIELD: &str = "requestId";
 ///
 /// The handle that a generated node provides refuses a request above its parameter's `max_message`, if set, and logs that.
 /// Use [`checked`](Self::checked) to get an error with that reason instead.
-///
-/// # Choosing your own ids
-/// **Pass a `requestId` of 0, or never use an id for two different requests, even after a restart.** The handle passes
-/// any other id to the model unchanged, and a call returns the first reply with that id. Such a call can therefore
-/// retry an earlier request, although the handle submits it again and only the model can deduplicate it.
-///
-/// The handle refuses an id only while one of its own calls with that id is unanswered. It does not know the ids of
-/// [`send`](Self::send), or those from before a restart. Their replies may still arrive from another node, a durable link
-/// or a durable process. So do not count from 1 at each start, and do not let independent clients choose their ids.
 ///
 /// # Examples
 /// ```
@@ -143,9 +133,8 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
         let (sender, requests) = input(capacity);
         let (replies, receiver) = Backlog::open("the replies of a client".to_owned(), capacity);
 
-        let reply_may_have_id = may_have_id::<Reply>();
-        let id_of =
-            move |reply: &Reply| reply_may_have_id.then(|| reply.dynamic_field(ID_FIELD))?;
+        let reply_may_have_id = request_id::is_possible::<Reply>();
+        let id_of = move |reply: &Reply| reply_may_have_id.then(|| request_id::of(reply))?;
 
         let dropped_count = Arc::<AtomicU64>::default();
         let counter = dropped_count.clone();
@@ -167,9 +156,9 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
             sender,
             requests,
             replies,
-            may_have_id: may_have_id::<Request>(),
+            may_have_id: request_id::is_possible::<Request>(),
             reply_may_have_id,
-            is_paired_by_id: Reply::schema().is_some_and(|schema| requires_id(&schema)),
+            is_paired_by_id: Reply::schema().is_some_and(|schema| request_id::is_required(&schema)),
             next_key: AtomicI64::new(first_key),
             dropped_count,
             warnings: Warnings::default(),
@@ -210,37 +199,62 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
 
     /// Submits `request`, and waits at most `limit` for its reply.
     ///
-    /// A `requestId` other than 0 must be [unique across restarts](Self#choosing-your-own-ids), or the call can return
-    /// the reply to an earlier request.
+    /// The model reads the request with a fresh `requestId`, and the reply has the caller's id again.
     ///
     /// # Errors
     /// Returns [`AnswerError::TimedOut`] if no reply arrives in time, in which case the request may still be executed.
-    /// Returns [`AnswerError::KeyInUse`] if the request was not submitted, because it is too large or an unanswered
-    /// request has the same `requestId`.
+    /// Returns [`AnswerError::KeyInUse`] if the request was not submitted because it is too large, and
+    /// [`AnswerError::NoFreshId`] if the type of its `requestId` has no fresh values.
     ///
     /// # Cancel safety
     /// Dropping the future has the same effect as a time-out.
     pub async fn call(&self, request: Request, limit: Duration) -> Result<Reply, AnswerError> {
-        let (key, request) = self.with_key(request);
-
-        // `AnswerError` is exhaustive. Callers retry after `TimedOut`, and only this variant means "not submitted".
-        if !self.limit.admits(&request) {
-            return Err(AnswerError::KeyInUse);
-        }
-
-        let outcome = self.exchange(key, request, limit).await;
-        outcome.map_err(|(error, _)| error)
+        self.call_unchecked(self.with_fresh_id(request)?, limit)
+            .await
     }
 
-    /// Calls like [`call`](Self::call), for a caller that has checked the request and takes a more specific error.
-    pub(super) async fn call_checked(
+    /// Calls like [`call`](Self::call), but passes the `requestId` to the model unchanged.
+    ///
+    /// Use it to retry a request under its earlier id. The handle submits the request again, and only the model can
+    /// deduplicate it. The call returns the first reply with that id, even one from before a restart, so **never use
+    /// an id for two different requests**.
+    ///
+    /// # Errors
+    /// Returns [`AnswerError::TimedOut`] if no reply arrives in time. Returns [`AnswerError::KeyInUse`] if the request is
+    /// too large, or if a waiting call or a different unanswered request of this handle has the same id.
+    ///
+    /// # Cancel safety
+    /// Dropping the future has the same effect as a time-out.
+    pub async fn call_with_id(
         &self,
         request: Request,
         limit: Duration,
-    ) -> Result<Reply, RequestError> {
-        let (key, request) = self.with_key(request);
-        let outcome = self.exchange(key, request, limit).await;
+    ) -> Result<Reply, AnswerError> {
+        self.call_unchecked(self.with_chosen_id(request), limit)
+            .await
+    }
 
+    async fn call_unchecked(
+        &self,
+        call: Call<Request>,
+        limit: Duration,
+    ) -> Result<Reply, AnswerError> {
+        // Callers retry after `TimedOut`, whereas this variant means "not submitted".
+        if !self.limit.admits(&call.request) {
+            return Err(AnswerError::KeyInUse);
+        }
+
+        let outcome = self.exchange(call, limit).await;
+        outcome.map_err(|(error, _)| error)
+    }
+
+    /// Makes a call for a caller that has checked the request and takes a more specific error.
+    pub(super) async fn call_checked(
+        &self,
+        call: Call<Request>,
+        limit: Duration,
+    ) -> Result<Reply, RequestError> {
+        let outcome = self.exchange(call, limit).await;
         outcome.map_err(|(error, is_ambiguous)| {
             if is_ambiguous {
                 RequestError::AmbiguousReply
@@ -250,17 +264,27 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
         })
     }
 
-    /// Submits `request`, and waits for its reply. An error comes with `true` if a dropped reply may have caused it.
+    /// Submits a request, and waits for its reply. An error comes with `true` if a dropped reply may have caused it.
     async fn exchange(
         &self,
-        key: Value,
-        request: Request,
+        call: Call<Request>,
         limit: Duration,
     ) -> Result<Reply, (AnswerError, bool)> {
+        let Call {
+            key,
+            request,
+            replaced_id,
+        } = call;
         let state = &self.state;
         let dropped_before = state.dropped_count.load(Ordering::Relaxed);
         let error = match state.client.call(key.clone(), (key, request), limit).await {
-            Ok((_, reply)) => return Ok(reply),
+            Ok((_, mut reply)) => {
+                // This changes nothing in a reply without an id.
+                if let Some(id) = replaced_id.filter(|_| state.reply_may_have_id) {
+                    request_id::set(&mut reply, &id);
+                }
+                return Ok(reply);
+            }
             Err(error) => error,
         };
 
@@ -277,10 +301,16 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
     /// Submits `request` without waiting for a reply. Waits while the queue is full. A request that is too large is
     /// logged and dropped.
     ///
+    /// The model reads the request with a fresh `requestId`, if the id's type has fresh values.
+    ///
     /// # Cancel safety
     /// This method is cancel safe. If the future is dropped, the request was not submitted.
     pub async fn send(&self, request: Request) {
-        let (_, request) = self.with_key(request);
+        self.submit(self.prepare(request).0.request).await;
+    }
+
+    /// Submits `request` as it is, without a caller.
+    pub(super) async fn submit(&self, request: Request) {
         if self.limit.admits(&request) {
             self.state.sender.send((NO_KEY, request)).await;
         }
@@ -297,46 +327,53 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
         }
     }
 
-    /// Chooses the correlation key of `request`, and stores the key in the request if its `requestId` is 0.
-    pub(super) fn with_key(&self, mut request: Request) -> (Value, Request) {
-        let key = Value::Int(self.state.next_key.fetch_add(1, Ordering::Relaxed));
-        let id = self
-            .state
-            .may_have_id
-            .then(|| request.dynamic_field(ID_FIELD));
-        match id.flatten() {
-            None => (key, request),
-            Some(Value::Int(0)) if request.set_dynamic_field(ID_FIELD, &key).is_some() => {
-                (key, request)
-            }
-            Some(id) => (id, request),
+    /// Returns the call for `request`, which gets a fresh id if it has one. Also returns `true` if it has kept its id.
+    pub(super) fn prepare(&self, mut request: Request) -> (Call<Request>, bool) {
+        let number = self.state.next_key.fetch_add(1, Ordering::Relaxed);
+        let chosen = self.id_of(&request);
+        let fresh = chosen
+            .as_ref()
+            .and_then(|chosen| request_id::replace(&mut request, chosen, number));
+
+        let has_kept_id = chosen.is_some() && fresh.is_none();
+        let call = Call {
+            key: fresh.unwrap_or(Value::Int(number)),
+            request,
+            replaced_id: chosen,
+        };
+        (call, has_kept_id)
+    }
+
+    /// Returns the call for `request`. Fails if the reply to an earlier request could have the same id.
+    pub(super) fn with_fresh_id(&self, request: Request) -> Result<Call<Request>, AnswerError> {
+        let (call, has_kept_id) = self.prepare(request);
+        if has_kept_id && self.state.reply_may_have_id {
+            return Err(AnswerError::NoFreshId);
         }
+        Ok(call)
+    }
+
+    /// Returns the call for `request`, whose id is its key.
+    pub(super) fn with_chosen_id(&self, request: Request) -> Call<Request> {
+        let fresh = || Value::Int(self.state.next_key.fetch_add(1, Ordering::Relaxed));
+        Call {
+            key: self.id_of(&request).unwrap_or_else(fresh),
+            request,
+            replaced_id: None,
+        }
+    }
+
+    fn id_of(&self, request: &Request) -> Option<Value> {
+        self.state.may_have_id.then(|| request_id::of(request))?
     }
 }
 
-/// Returns `false` if no value of `T` is a record with the field `requestId`, so that none has to be converted.
-fn may_have_id<T: Data>() -> bool {
-    fn allows(schema: &Schema) -> bool {
-        if let Schema::Record(fields, _) = schema {
-            fields.iter().any(|(name, _)| name == ID_FIELD)
-        } else if let Schema::OneOf(variants) = schema {
-            variants.iter().any(allows)
-        } else {
-            matches!(schema, Schema::Value)
-        }
-    }
-    T::schema().is_none_or(|schema| allows(&schema))
-}
-
-/// Returns `true` if every value of `schema` is a record with the field `requestId`.
-fn requires_id(schema: &Schema) -> bool {
-    if let Schema::Record(fields, _) = schema {
-        fields.iter().any(|(name, _)| name == ID_FIELD)
-    } else if let Schema::OneOf(variants) = schema {
-        variants.iter().all(requires_id)
-    } else {
-        false
-    }
+/// A request as the process will read it, and its correlation key.
+pub(super) struct Call<Request> {
+    key: Value,
+    pub(super) request: Request,
+    /// The caller's id, which the reply gets back.
+    replaced_id: Option<Value>,
 }
 
 /// The resource from which an archetype reads the requests of a [`ClientHandle`]. A read waits for a request.
@@ -388,7 +425,7 @@ impl<T: Data> MappingMacro for ReplyQueue<T> {
     fn write(&mut self, section: &mut Section, (): &(), reply: T) -> StepResult<()> {
         let key = match self.pairing.of(section) {
             Some(pairing) => {
-                let id = self.may_have_id.then(|| reply.dynamic_field(ID_FIELD));
+                let id = self.may_have_id.then(|| request_id::of(&reply));
                 pairing.on_reply(section, id.flatten())?
             }
             None => NO_KEY,

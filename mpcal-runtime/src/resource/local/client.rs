@@ -109,6 +109,13 @@ pub enum AnswerError {
         "the key function passed to `Client::new` panicked, so responses can no longer be matched"
     )]
     KeyPanicked,
+    /// The request was not submitted, because a [`ClientHandle`](crate::standard::ClientHandle) cannot make a fresh
+    /// `requestId` of its type.
+    #[error(
+        "the request was not submitted, because `call` can replace only a `requestId` that is an integer, a string or \
+         a UUID: change its type, or give each request an id that is unique across restarts and use `call_with_id`"
+    )]
+    NoFreshId,
 }
 
 struct ClientState<K, Request, Answer> {

@@ -57,15 +57,12 @@ fn price_of(quantity: i64) -> Eval<i64> {
 
 async fn sell(
     State(node): State<Node>,
-    axum::Json(Json(mut request)): axum::Json<Json<Request>>,
+    axum::Json(Json(request)): axum::Json<Json<Request>>,
 ) -> Result<axum::Json<Json<Reply>>, Failure> {
     // An error in a step stops the node, so refuse bad input here.
     if !(1..=1000).contains(&request.quantity) {
         return Err((StatusCode::BAD_REQUEST, "sell 1 to 1000 items".to_owned()));
     }
-
-    // `call` replaces only an id of 0. With an id that a client chose, it could return another client's reply.
-    request.request_id = 0;
 
     let till: TillHandle = node.process("till").map_err(unavailable)?;
     let requests = till.requests().map_err(unavailable)?;

@@ -110,34 +110,43 @@ fn a_lossy_relay_serves_the_other_stores_while_one_is_down() {
     });
 }
 
-/// Restarts the front while its request for item 1 is unanswered. Returns the reply to a call for item 2 with the same `id`.
-async fn reply_after_restart(id: i64) -> Result<i64> {
+/// Restarts the front while its request for item 1 is unanswered. Returns the reply to a call for item 2 with the same id.
+async fn reply_after_restart(keeps_id: bool) -> Result<i64> {
+    let ask = async |front: &Node, item| -> Result<i64> {
+        let relay = front.process::<RelayHandle>(11)?.requests()?;
+        let reply = match keeps_id {
+            true => relay.call_with_id(request(7, 1, item), 10 * SECOND).await?,
+            false => relay.call(request(7, 1, item), 10 * SECOND).await?,
+        };
+        let reply = json::to_value(&reply);
+        assert_eq!(reply["requestId"], 7);
+        Ok(reply["item"].as_i64().unwrap())
+    };
+
     let cluster = layout()?;
     let front = start(&cluster, "front").await?;
-    let relay = front.process::<RelayHandle>(11)?.requests()?;
-    let unanswered = call(&relay, request(id, 1, 1)).await;
-    assert_eq!(unanswered, Err(AnswerError::TimedOut));
-    drop((relay, front));
+    let unanswered = ask(&front, 1).await.unwrap_err();
+    assert_eq!(unanswered.downcast_ref(), Some(&AnswerError::TimedOut));
+    drop(front);
 
     let front = start(&cluster, "front").await?;
-    let relay = front.process::<RelayHandle>(11)?.requests()?;
-    let (reply, store) = tokio::join!(call(&relay, request(id, 1, 2)), start(&cluster, "store-1"));
+    let (reply, store) = tokio::join!(ask(&front, 2), start(&cluster, "store-1"));
     store?;
-    Ok(reply?)
+    reply
 }
 
 #[test]
-fn an_assigned_id_gets_no_reply_from_before_a_restart() {
+fn a_reused_id_gets_no_reply_from_before_a_restart() {
     warnings_of(async {
-        assert_eq!(reply_after_restart(0).await?, 2);
+        assert_eq!(reply_after_restart(false).await?, 2);
         Ok(())
     });
 }
 
 #[test]
-fn a_chosen_id_names_the_same_request_after_a_restart() {
+fn a_kept_id_names_the_same_request_after_a_restart() {
     warnings_of(async {
-        assert_eq!(reply_after_restart(7).await?, 1);
+        assert_eq!(reply_after_restart(true).await?, 1);
         Ok(())
     });
 }

@@ -264,8 +264,40 @@ async fn replies_with_a_request_id_may_come_in_any_order() {
         assert_eq!(reply.field("n"), Ok(&Value::Int(n)));
         reply.field("requestId").unwrap().clone()
     };
-    let (first, second, chosen, ()) = tokio::join!(call(0, 1), call(0, 2), call(7, 3), server);
-    assert!(first != second && chosen == Value::Int(7));
+    let (first, second, third, ()) = tokio::join!(call(0, 1), call(7, 2), call(7, 3), server);
+    assert_eq!([first, second, third], [0, 7, 7].map(Value::Int));
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_call_with_id_shows_the_model_the_chosen_id() {
+    let client = ClientHandle::<Value, Value>::new(4);
+    let mut requests = client.requests();
+    let mut replies = client.replies();
+    let mut echo = async || {
+        sleep(SECOND).await;
+        let request = read(&mut requests).await.unwrap();
+        write(&mut replies, request.clone()).await.unwrap();
+        request
+    };
+
+    for id in [Value::Int(7), Value::Str("a".into())] {
+        let request = Value::record([("requestId", id)]);
+        let (reply, seen) = tokio::join!(client.call(request.clone(), 5 * SECOND), echo());
+        assert_eq!(reply.as_ref(), Ok(&request));
+        assert_ne!(seen, request);
+
+        client.send(request.clone()).await;
+        assert_ne!(echo().await, request);
+
+        let (reply, seen) = tokio::join!(client.call_with_id(request.clone(), 5 * SECOND), echo());
+        assert_eq!((reply, &seen), (Ok(request.clone()), &request));
+    }
+
+    let compound = Value::record([("requestId", Value::record([("client", Value::Int(1))]))]);
+    assert_eq!(
+        client.call(compound, SECOND).await,
+        Err(AnswerError::NoFreshId)
+    );
 }
 
 /// Returns a service that returns its argument after that many seconds, and its counter of started calls.
