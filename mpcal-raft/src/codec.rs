@@ -8,31 +8,26 @@
 //!
 //! An error of type `String` continues a sentence that starts with the value, such as "the command".
 
-mod buffered_fields;
-mod extended;
 mod output;
 #[cfg(test)]
 mod tests;
-mod tree;
-mod unknown_fields;
 
 use std::any::type_name;
 use std::fmt::Display;
 use std::io::{self, BufRead, Cursor, Read, Seek, SeekFrom, Write};
 use std::ops::Deref;
 
+use mpcal_runtime::value::opaque::buffered_fields::{self, Histogram};
 pub(crate) use mpcal_runtime::value::opaque::fingerprint::Fingerprint;
+use mpcal_runtime::value::opaque::tree::Tree;
+use mpcal_runtime::value::opaque::{extended, unknown_fields};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use self::buffered_fields::Histogram;
 pub(crate) use self::output::EncodedOutput;
-use self::tree::Tree;
 
 /// The byte that starts no MessagePack value.
-const RESERVED: u8 = 0xc1;
-/// The start of a value in the extended encoding.
-const EXTENDED: [u8; 2] = [RESERVED, 1];
+const RESERVED: u8 = extended::PREFIX[0];
 /// The initial size of a buffer. Growing it would cost more than encoding a typical command.
 const INITIAL_CAPACITY: usize = 256;
 
@@ -134,7 +129,7 @@ pub(crate) fn write_as<T: Serialize>(
     match encoding {
         Encoding::Plain | Encoding::CompoundKeys => write(writer, value),
         Encoding::Extended => {
-            writer.write_all(&EXTENDED)?;
+            writer.write_all(&extended::PREFIX)?;
             value
                 .serialize(&mut extended::Writer::new(writer))
                 .map_err(|error| error.0)
@@ -185,7 +180,7 @@ impl<T: Serialize + DeserializeOwned> Reading<T> {
     fn of_extended(reader: &mut dyn BufRead) -> Result<Self, String> {
         let mut prefix = [0; 2];
         reader.read_exact(&mut prefix).map_err(mismatch::<T>)?;
-        if prefix != EXTENDED {
+        if prefix != extended::PREFIX {
             return Err("was encoded by a newer release of mpcal-raft".to_owned());
         }
         Self::new(&mut extended::Reader::new(reader), Encoding::Extended)
@@ -234,7 +229,7 @@ impl<T: Serialize + DeserializeOwned> Reading<T> {
         start: u64,
     ) -> io::Result<Option<Vec<u8>>> {
         // A variant that is kept only for old data may refuse to be serialized.
-        let mut rewritten = Histogram::new();
+        let mut rewritten = Histogram::default();
         if write_as(&mut rewritten, &self.value, self.encoding).is_err() {
             return Ok(None);
         }
@@ -244,7 +239,7 @@ impl<T: Serialize + DeserializeOwned> Reading<T> {
             source.seek(SeekFrom::Start(start))?;
             io::copy(&mut source.take(length), sink)
         };
-        let mut stored = Histogram::new();
+        let mut stored = Histogram::default();
         copy_to(&mut stored)?;
         if stored == rewritten {
             return Ok(None);

@@ -98,6 +98,7 @@ impl NodeCore {
         };
         link_settings.listener = Some(self.listener(variable)?);
         link_settings.peers = Arc::new(peers.clone());
+        link_settings.opaque_sets = self.plan.opaque_sets.as_slice().into();
         for (index, process) in receivers {
             if self.is_local(process) {
                 link_settings.add_local(index);

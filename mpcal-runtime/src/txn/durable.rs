@@ -156,13 +156,13 @@ impl<C: DurableCell> DurableHandle<C> {
         let types = wal.types(name, vec![schema]);
         let make = |content: Option<&mut ResourceContent>, converter: Option<&Converter<'_>>| {
             let is_stored = content.is_some();
-            let mut state = match (content, converter) {
-                (Some(content), Some(converter)) => converter.variable(content, &initial)?,
+            let mut state = types.revised(|| match (content, converter) {
+                (Some(content), Some(converter)) => converter.variable(content, &initial),
                 (Some(content), None) => content
                     .take_or_replay(initial)
-                    .ok_or_else(|| types.undecodable())?,
-                (None, _) => initial,
-            };
+                    .ok_or_else(|| types.undecodable()),
+                (None, _) => Ok(initial),
+            })?;
             state.mark();
             let cell = restore(&state);
             let baseline = Mutex::new(Some(DeltaBaseline { state, is_stored }));

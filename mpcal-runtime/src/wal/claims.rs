@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering;
 use super::catalog::{AnyResource, name_in_use};
 use super::opaque_sets::{self, Renamings};
 use super::{Converter, Entry, LoggedResource, ResourceContent, ResourceTypes, Wal};
+use crate::value::opaque::revision;
 use crate::value::{Data, Schema};
 
 /// A function that builds a resource from its stored content.
@@ -174,8 +175,9 @@ impl Wal {
             let may_lack_fields = stored.as_ref() != Some(types.descriptor())
                 && content.as_ref().is_some_and(|content| content.has_fields());
 
-            let open = || make(content, converter.as_ref());
-            let (resource, renamings) = match history {
+            // Later deltas refer to the revised encodings of opaque values, so those must be stored too.
+            let open = || revision::observing(|| make(content, converter.as_ref()));
+            let ((resource, is_revised), renamings) = match history {
                 Some(history) => history.convert(open),
                 None => (open(), Renamings::new()),
             };
@@ -183,7 +185,8 @@ impl Wal {
 
             // Dropping the resource needs the catalog's lock, so the error must wait until that is released.
             renaming_check = opaque_sets::check(name, &renamings);
-            let is_converted = converter.is_some() || may_lack_fields || !renamings.is_empty();
+            let is_converted =
+                converter.is_some() || may_lack_fields || is_revised || !renamings.is_empty();
             if renaming_check.is_ok()
                 && (is_converted || stored.as_ref() != Some(types.descriptor()))
             {

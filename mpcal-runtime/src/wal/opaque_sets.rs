@@ -15,13 +15,14 @@ use super::{Entry, ResourceTypes, Wal};
 use crate::base::encoding::{decode, encode};
 use crate::value::opaque::Format;
 use crate::value::opaque::renaming::{SetDescription, with_renamer};
+use crate::value::opaque::revision::with_sets;
 
 /// The prefix of the name under which the siblings of a set are stored.
 const PREFIX: &str = "opaque set/";
 
 /// The opaque sets of the running program and of its earlier versions.
 pub(super) struct SetHistory {
-    current: Vec<SetDescription>,
+    current: Arc<[SetDescription]>,
     siblings: BTreeMap<String, Vec<String>>,
 }
 
@@ -43,6 +44,7 @@ impl Wal {
             });
             siblings.extend(stored.map(|stored| (set.to_owned(), stored)));
         }
+        let current = current.into();
         self.0
             .opaque_sets
             .get_or_init(|| Arc::new(SetHistory { current, siblings }));
@@ -91,7 +93,7 @@ impl SetHistory {
             (successors.len() == 1).then_some(first)
         };
 
-        let result = with_renamer(Box::new(renamer), open);
+        let result = with_renamer(Box::new(renamer), || with_sets(&self.current, open));
         (result, renamings.take())
     }
 
@@ -164,6 +166,7 @@ mod tests {
                     .map(|&name| SetDescription {
                         name,
                         accepts: |_, _| true,
+                        revise: |_, _| Ok(None),
                     })
                     .collect(),
             );

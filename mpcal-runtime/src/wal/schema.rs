@@ -11,6 +11,7 @@
 mod layout;
 mod replay;
 pub(crate) mod resolve;
+mod revising;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -25,6 +26,7 @@ use super::content::ResourceContent;
 use super::format2::{as_in_format_2, has_dynamic_part};
 use crate::base::encoding::{decode, decode_dynamic, encode, stored};
 use crate::base::shard_name;
+use crate::value::opaque::revision;
 use crate::value::{Data, Schema, Value};
 
 /// The index of the payload type in a descriptor's list of schemas. The payload is the data that migrations apply to: a
@@ -262,6 +264,9 @@ impl ResourceTypes {
 
     /// Returns the error to report when a stored value cannot be decoded although no change of its type was detected.
     pub(crate) fn undecodable(&self) -> io::Error {
+        if let Some(reason) = revision::take_refusal() {
+            return self.refusal(&reason);
+        }
         self.refusal(&format!(
             "it holds a value of another type than {}\n  help: run the program that wrote it, or register a migration that \
              takes the old type with `Wal::migrate`\n  help: if one of your Rust types has gained a field, give that field \

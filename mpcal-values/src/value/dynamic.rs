@@ -279,7 +279,7 @@ enum Encoded {
     Bool(bool),
     Int(i64),
     Str(Str),
-    Model(#[serde(with = "super::opaque::name")] Str),
+    Model(#[serde(deserialize_with = "super::opaque::name::deserialize_revised")] Str),
     Set(Set<Value>),
     Seq(Seq<Value>),
     Function(Function<Value, Value>),

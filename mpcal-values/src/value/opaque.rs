@@ -4,9 +4,14 @@
 //! generated code represents an element as an [`Opaque`]. To the rest of the system it is a model value, whose name is
 //! derived from its encoding. Schemas, migrations and the interpreter therefore need no special case.
 
+#[doc(hidden)]
+pub mod buffered_fields;
+mod canonical;
 mod codec;
 mod content;
 pub(crate) mod debug;
+#[doc(hidden)]
+pub mod extended;
 #[doc(hidden)]
 pub mod fingerprint;
 #[doc(hidden)]
@@ -15,15 +20,21 @@ pub(crate) mod name;
 pub mod readable;
 #[doc(hidden)]
 pub mod renaming;
+#[doc(hidden)]
+pub mod revision;
+mod sorting;
+#[doc(hidden)]
+pub mod tree;
+#[doc(hidden)]
+pub mod unknown_fields;
+mod variants;
 
 use std::cmp::Ordering;
-use std::collections::BTreeSet;
 use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
-use std::io::{self, Write};
 use std::marker::PhantomData;
 use std::ops::Deref;
-use std::sync::{Arc, Mutex, Once, PoisonError};
+use std::sync::Arc;
 
 pub use bytes::Bytes;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
@@ -32,6 +43,7 @@ pub use self::codec::{Codec, MessagePack, Raw};
 use self::content::{Content, Encoding};
 use self::name::{Encoded, NameVisitor, Parts};
 pub use self::name::{abbreviating, set_of};
+use self::revision::Revision;
 use crate::{Data, Eval, EvalError, Schema, SortPrefix, Str, Value, abridged, fail};
 
 /// A set of model values whose elements are bound to the Rust type `T`. Generated code implements this trait.
@@ -48,11 +60,9 @@ pub trait OpaqueSet<T>: 'static {
 /// dereferencing. Clones share the value, so cloning copies nothing. An element stores only its encoding until it is first
 /// dereferenced, unless that has 64 KiB or more.
 ///
-/// Elements are compared, ordered and hashed by their encoding, so `T` needs none of those traits. An element keeps its
-/// encoding when it is sent or stored. In a human-readable format such as JSON, an element is serialized as its `T`.
-///
-/// The process warns on standard error if it meets a value with several encodings, as a `HashMap` or an added field causes.
-/// It examines only the first fields and items of a large value.
+/// Elements are compared, ordered and hashed by their encoding, so `T` needs none of those traits. Equal values have
+/// one encoding: hash tables are sorted, and a value that an earlier version of `T` has encoded is encoded anew when it is
+/// read. Reading fails if it would lose a field. In a human-readable format such as JSON, an element is serialized as its `T`.
 ///
 /// # Examples
 ///
@@ -79,20 +89,14 @@ pub struct Opaque<T, S> {
     set: PhantomData<fn() -> S>,
 }
 
-const CHANGED: &str = "it is read back as another value: use an enum instead of `Some(None)` or `Some(())`, and check \
-                       serde attributes such as `untagged`, `default` and `skip_serializing_if`";
-
-impl<T, S: OpaqueSet<T>> Opaque<T, S> {
-    /// Creates an element from a Rust value.
-    ///
-    /// If the encoding changes `value`, the element holds the changed value, and the process warns once on standard error.
-    /// Use [`try_new`](Self::try_new) to refuse such a value.
+impl<T: Debug, S: OpaqueSet<T>> Opaque<T, S> {
+    /// Creates an element from a Rust value. For a client's input, use [`try_new`](Self::try_new).
     ///
     /// # Panics
-    /// Panics if `try_new` would fail for any other reason.
+    /// Panics if `try_new` would fail.
     #[must_use]
     pub fn new(value: T) -> Self {
-        Self::new_or_warn(value).unwrap_or_else(|error| panic!("{error}"))
+        Self::try_new(value).unwrap_or_else(|error| panic!("{error}"))
     }
 
     /// Creates an element from a Rust value.
@@ -101,42 +105,30 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
     /// that cannot be read back never reaches a log or a peer.
     ///
     /// # Errors
-    /// Fails if `value` cannot be serialized or deserialized, would be read back as another value, or is nested more than
-    /// 64 levels deep. Never fails for [`Bytes`].
+    /// Fails if `value` cannot be serialized or deserialized, would be read back as another value, has several
+    /// encodings, or is nested more than 64 levels deep. Never fails for [`Bytes`].
     pub fn try_new(value: T) -> Eval<Self> {
-        let (element, is_changed) = Self::round_trip(value)?;
-        if is_changed {
-            return Err(Self::invalid(CHANGED));
+        let (encoded, decoded) = S::Codec::encode(value).map_err(|why| Self::invalid(&why))?;
+        Ok(Self::of(Encoding::of::<T, S::Codec>(encoded), decoded))
+    }
+
+    fn decode(format: Format, encoded: &[u8]) -> Eval<Self> {
+        let decoded = Self::check(format, encoded)?;
+        if let Some(value) = &decoded {
+            let revision = revision::admit(&Self::parts(encoded), Self::revise(value, encoded));
+            if let Some(revised) = revision.map_err(EvalError)? {
+                return Ok(Self::of(Encoding::of::<T, S::Codec>(revised), None));
+            }
         }
-        Ok(element)
+        Ok(Self::of(Encoding::copy_of::<T, S::Codec>(encoded), decoded))
     }
 
-    /// Accepts a value that its encoding changes, because a client's input must not stop a node.
-    fn new_or_warn(value: T) -> Eval<Self> {
-        static WARNING: Once = Once::new();
-
-        let (element, is_changed) = Self::round_trip(value)?;
-        if is_changed {
-            WARNING.call_once(|| {
-                let _ = writeln!(io::stderr(), "warning: {}", Self::invalid(CHANGED));
-            });
-        }
-        Ok(element)
+    fn revise(value: &T, encoded: &[u8]) -> Revision {
+        S::Codec::revise(value, encoded).map_err(|why| Self::invalid(&why).0)
     }
+}
 
-    /// Returns the element for `value`, and `true` if it holds another value.
-    fn round_trip(value: T) -> Eval<(Self, bool)> {
-        let expected = S::Codec::fingerprint(&value);
-        let encoded = S::Codec::encode(value).map_err(|why| Self::invalid(&why))?;
-        let encoding = Encoding::of::<T, S::Codec>(encoded);
-        let decoded = Self::check(&encoding)?;
-
-        let is_changed = decoded
-            .as_ref()
-            .is_some_and(|value| S::Codec::fingerprint(value) != expected);
-        Ok((Self::of(encoding, decoded), is_changed))
-    }
-
+impl<T, S: OpaqueSet<T>> Opaque<T, S> {
     /// Creates the *sample* that stands for the model value `name` of the TLC configuration.
     ///
     /// The model checker, the in-memory environment and refinement tests use samples. A sample is equal only to the
@@ -165,28 +157,15 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
         }
     }
 
-    fn decode(format: Format, encoded: &[u8]) -> Eval<Self> {
+    /// Fails unless `encoded` is an encoding of a `T`. Returns the value if it had to be decoded for that.
+    fn check(format: Format, encoded: &[u8]) -> Eval<Option<T>> {
         if format != S::Codec::FORMAT {
             return Err(Self::invalid("the value was encoded from another type"));
         }
-        let encoding = Encoding::copy_of::<T, S::Codec>(encoded);
-        let decoded = Self::check(&encoding)?;
-        Ok(Self::of(encoding, decoded))
-    }
-
-    /// Fails unless `encoding` is that of a `T`. Returns the value if it had to be decoded for that.
-    fn check(encoding: &Encoding) -> Eval<Option<T>> {
         if S::Codec::IS_BORROWED {
             return Ok(None);
         }
-        let value = encoding
-            .decode::<T, S::Codec>()
-            .map_err(|why| Self::invalid(&why))?;
-
-        // Replacing the encoding would reorder stored collections, and make nodes of two versions disagree on equality.
-        if !S::Codec::is_canonical(&value, encoding.bytes()) {
-            warn_of_several_encodings(S::NAME);
-        }
+        let value = S::Codec::decode_slice(encoded).map_err(|why| Self::invalid(&why))?;
         Ok(Some(value))
     }
 
@@ -232,32 +211,13 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
     }
 }
 
-/// Warns on standard error, once for each `set`.
-#[cold]
-fn warn_of_several_encodings(set: &'static str) {
-    static REPORTED: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
-
-    let is_new = REPORTED
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner)
-        .insert(set);
-    if is_new {
-        let _ = writeln!(
-            io::stderr(),
-            "warning: equal elements of {set} can have different encodings, and the model takes those for different \
-             values: if it compares them or uses them as keys, replace hash tables with `BTreeMap` or `BTreeSet`, and \
-             omit the default of an added field with `skip_serializing_if`"
-        );
-    }
-}
-
 /// The encoding of an opaque value's contents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Format {
     /// The bytes themselves.
     Raw,
-    /// MessagePack, with the names of fields and variants.
+    /// MessagePack, with the names of fields and variants, or an extension for the values that it would change.
     MessagePack,
 }
 
@@ -269,7 +229,7 @@ impl<T, S> Opaque<T, S> {
     }
 }
 
-impl<T, S: OpaqueSet<T>> From<T> for Opaque<T, S> {
+impl<T: Debug, S: OpaqueSet<T>> From<T> for Opaque<T, S> {
     /// Creates an element like [`Opaque::new`].
     fn from(value: T) -> Self {
         Self::new(value)
@@ -363,8 +323,7 @@ impl<'de, T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Deserialize<'de> fo
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         crate::value::schema::probe::answer_probe::<Self, D>()?;
         if deserializer.is_human_readable() {
-            return Self::new_or_warn(S::Codec::deserialize(deserializer)?)
-                .map_err(de::Error::custom);
+            return Self::try_new(S::Codec::deserialize(deserializer)?).map_err(de::Error::custom);
         }
         let element =
             deserializer.deserialize_bytes(NameVisitor(|encoded: Encoded<'_>| match encoded {
@@ -401,7 +360,7 @@ impl<T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Data for Opaque<T, S> {
 
     fn from_value(value: &Value) -> Eval<Self> {
         if let Some(contents) = readable::decode::<T, S::Codec>(value) {
-            return Self::new_or_warn(contents.map_err(|why| Self::invalid(&why))?);
+            return Self::try_new(contents.map_err(|why| Self::invalid(&why))?);
         }
         let Value::Model(name) = value else {
             return fail(format!(

@@ -162,14 +162,19 @@ impl<A: Archetype> Stepper<A> {
             let (wal, name): (_, Arc<str>) = (wal.clone(), name.into());
             let mut last = None;
             if let Some(content) = content {
-                let state = match converter {
-                    Some(converter) => {
-                        decode(&converter.state(content, &encode(archetype.state()))?)
-                    }
-                    // A user's wrapper around a generated archetype has its schema, but cannot apply its deltas.
-                    None => recover::<A>(content).or_else(|| decode(&content.encode_by_schema()?)),
-                };
-                *archetype.state_mut() = state.ok_or_else(|| types.undecodable())?;
+                let state = types.revised(|| {
+                    let state = match converter {
+                        Some(converter) => {
+                            decode(&converter.state(content, &encode(archetype.state()))?)
+                        }
+                        // A user's wrapper around a generated archetype has its schema, but cannot apply its deltas.
+                        None => {
+                            recover::<A>(content).or_else(|| decode(&content.encode_by_schema()?))
+                        }
+                    };
+                    state.ok_or_else(|| types.undecodable())
+                })?;
+                *archetype.state_mut() = state;
                 last = Some(archetype.state().clone());
             }
             Ok(Arc::new(StateCell {

@@ -2,33 +2,35 @@
 //!
 //! Bytes are their own encoding. Every other type is encoded as MessagePack, which is self-describing, unlike the
 //! format around it. A type can therefore use every serde attribute, and can gain a field without a migration.
+//! [`canonical`] has the rules that give each value one encoding.
 
-use std::{fmt, io};
+use std::fmt::{self, Debug};
+use std::io;
 
 use bytes::Bytes;
 use rmp_serde::config::{DefaultConfig, HumanReadableConfig, StructMapConfig};
 use serde::de::{DeserializeOwned, IgnoredAny, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::Format;
-use super::fingerprint::Fingerprint;
+use super::revision::Revision;
+use super::unknown_fields::{self, Findings};
+use super::{Format, canonical};
 
 /// The maximum nesting depth of a value, so that untrusted input cannot overflow the stack.
 const MAX_DEPTH: usize = 64;
-
-/// The capacity in bytes with which an encoding starts. Growing from zero would reallocate even a short one three times.
-const INITIAL_CAPACITY: usize = 64;
 
 /// An encoding of the Rust values of type `T`, which is either [`Raw`] or [`MessagePack`].
 pub trait Codec<T> {
     /// The marker that is stored with each encoded value.
     const FORMAT: Format;
 
-    /// Encodes a value.
+    /// Encodes a value. Also returns the result of decoding it again, if that was needed.
     ///
     /// # Errors
-    /// Returns the reason why the value cannot be serialized.
-    fn encode(value: T) -> Result<Bytes, String>;
+    /// Returns the reason why the value cannot be encoded without loss.
+    fn encode(value: T) -> Result<(Bytes, Option<T>), String>
+    where
+        T: Debug;
 
     /// Decodes a value.
     ///
@@ -52,17 +54,13 @@ pub trait Codec<T> {
         None
     }
 
-    /// Returns a hash that encoding and decoding must preserve, or `None` if they cannot change a value.
+    /// Returns the revision of `encoded`, from which `value` was decoded.
     #[doc(hidden)]
-    fn fingerprint(_value: &T) -> Option<Fingerprint> {
-        None
-    }
-
-    /// Returns `false` if the encoding of `value` differs from `encoded`, from which it was decoded. Every decoding
-    /// calls this, so it may compare only a part of a large value.
-    #[doc(hidden)]
-    fn is_canonical(_value: &T, _encoded: &[u8]) -> bool {
-        true
+    fn revise(_value: &T, _encoded: &[u8]) -> Revision
+    where
+        T: Debug,
+    {
+        Ok(None)
     }
 
     /// Returns a value to stand in for the model value `name`, if the type has one.
@@ -90,8 +88,8 @@ pub enum Raw {}
 impl Codec<Bytes> for Raw {
     const FORMAT: Format = Format::Raw;
 
-    fn encode(value: Bytes) -> Result<Bytes, String> {
-        Ok(value)
+    fn encode(value: Bytes) -> Result<(Bytes, Option<Bytes>), String> {
+        Ok((value, None))
     }
 
     fn decode(encoded: &Bytes) -> Result<Bytes, String> {
@@ -149,33 +147,27 @@ pub enum MessagePack {}
 impl<T: Serialize + DeserializeOwned> Codec<T> for MessagePack {
     const FORMAT: Format = Format::MessagePack;
 
-    fn encode(value: T) -> Result<Bytes, String> {
-        let mut encoded = Vec::with_capacity(INITIAL_CAPACITY);
-        rmp_serde::encode::write_named(&mut encoded, &value).map_err(|error| error.to_string())?;
-        Ok(encoded.into())
+    fn encode(value: T) -> Result<(Bytes, Option<T>), String>
+    where
+        T: Debug,
+    {
+        let (encoded, decoded) = canonical::encode(&value)?;
+        Ok((encoded.into(), Some(decoded)))
     }
 
     fn decode(encoded: &Bytes) -> Result<T, String> {
-        decode_message_pack(encoded)
+        canonical::decode(encoded)
     }
 
     fn decode_slice(encoded: &[u8]) -> Result<T, String> {
-        decode_message_pack(encoded)
+        canonical::decode(encoded)
     }
 
-    fn fingerprint(value: &T) -> Option<Fingerprint> {
-        Fingerprint::of(value).ok()
-    }
-
-    fn is_canonical(value: &T, encoded: &[u8]) -> bool {
-        let mut expected = ExpectedBytes {
-            rest: encoded,
-            writes_left: MAX_COMPARED_WRITES,
-        };
-        match rmp_serde::encode::write_named(&mut expected, value) {
-            Ok(()) => expected.rest.is_empty(),
-            Err(_) => expected.writes_left == 0,
-        }
+    fn revise(value: &T, encoded: &[u8]) -> Revision
+    where
+        T: Debug,
+    {
+        Ok(canonical::revise(value, encoded)?.map(Bytes::from))
     }
 
     fn stand_in(name: &str) -> Option<T> {
@@ -193,6 +185,22 @@ impl<T: Serialize + DeserializeOwned> Codec<T> for MessagePack {
     fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
         T::deserialize(deserializer)
     }
+}
+
+/// Writes MessagePack with the names of fields and variants.
+pub(super) fn write_message_pack(
+    out: &mut impl io::Write,
+    value: &impl Serialize,
+) -> Result<(), String> {
+    rmp_serde::encode::write_named(out, value).map_err(|error| error.to_string())
+}
+
+/// Decodes MessagePack whose depth has been checked, and observes which fields the type ignores.
+pub(super) fn read_message_pack<T: DeserializeOwned>(
+    encoded: &[u8],
+) -> Result<(T, Findings), String> {
+    unknown_fields::deserialize(&mut rmp_serde::Deserializer::from_read_ref(encoded))
+        .map_err(|error| error.to_string())
 }
 
 /// Decodes MessagePack, unless it is nested too deeply.
@@ -216,39 +224,8 @@ fn stand_ins(name: &str) -> Vec<Vec<u8>> {
     candidates.into_iter().flatten().collect()
 }
 
-/// The number of writes after which a comparison of encodings ends. A number or a string takes up to three.
-const MAX_COMPARED_WRITES: usize = 256;
-
-/// The number of bytes that are compared at the start of each write.
-const MAX_COMPARED_BYTES: usize = 256;
-
-/// A writer that compares an encoding without allocating it. It fails at a difference, or once it has no writes left.
-struct ExpectedBytes<'b> {
-    rest: &'b [u8],
-    writes_left: usize,
-}
-
-impl io::Write for ExpectedBytes<'_> {
-    #[inline]
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let compared = &bytes[..bytes.len().min(MAX_COMPARED_BYTES)];
-        let is_expected = bytes.len() <= self.rest.len() && self.rest.starts_with(compared);
-        if self.writes_left == 0 || !is_expected {
-            return Err(io::ErrorKind::InvalidData.into());
-        }
-
-        self.rest = &self.rest[bytes.len()..];
-        self.writes_left -= 1;
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
-}
-
 /// Fails if `encoded` is nested too deeply. The decoder counts the levels of enums only when it skips them.
-fn check_depth(encoded: &[u8]) -> Result<(), rmp_serde::decode::Error> {
+pub(super) fn check_depth(encoded: &[u8]) -> Result<(), rmp_serde::decode::Error> {
     // Each level takes at least a byte.
     if encoded.len() <= MAX_DEPTH {
         return Ok(());

@@ -17,6 +17,7 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use super::Format;
 use super::renaming::current_set;
+use super::revision::{self, Revision};
 use crate::{Str, Value};
 
 /// The start of the name of every opaque value.
@@ -231,15 +232,36 @@ pub(crate) fn serialize<S: Serializer>(name: &Str, serializer: S) -> Result<S::O
 
 /// Deserializes the name of a model value, as the inverse of [`serialize`].
 pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Str, D::Error> {
+    deserialize_with(deserializer, |_| Ok(None))
+}
+
+/// Deserializes a name like [`deserialize`], for a dynamic value, whose opaque elements no type will revise.
+pub(crate) fn deserialize_revised<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Str, D::Error> {
+    deserialize_with(deserializer, revision::of_dynamic)
+}
+
+fn deserialize_with<'de, D: Deserializer<'de>>(
+    deserializer: D,
+    revise: fn(&Parts<'_, &[u8]>) -> Revision,
+) -> Result<Str, D::Error> {
     if deserializer.is_human_readable() {
         return Str::deserialize(deserializer);
     }
-    deserializer.deserialize_bytes(NameVisitor(|encoded: Encoded<'_>| match encoded {
-        Encoded::Plain(name) => Str::from(name),
-        Encoded::Opaque(parts) => Parts {
-            set: current_set(parts.set, parts.format, parts.payload),
-            ..parts
-        }
-        .name(),
-    }))
+
+    let name_of = |encoded: Encoded<'_>| -> Result<Str, String> {
+        let stored = match encoded {
+            Encoded::Plain(name) => return Ok(Str::from(name)),
+            Encoded::Opaque(parts) => Parts {
+                set: current_set(parts.set, parts.format, parts.payload),
+                ..parts
+            },
+        };
+        let revised = revise(&stored)?;
+        let payload = revised.as_deref().unwrap_or(stored.payload);
+        Ok(Parts { payload, ..stored }.name())
+    };
+    let name = deserializer.deserialize_bytes(NameVisitor(name_of))?;
+    name.map_err(D::Error::custom)
 }

@@ -3,7 +3,9 @@
 //! A dynamic value names its set, so it differs from an equal element of the same set under a new name.
 
 use std::cell::RefCell;
+use std::fmt::Debug;
 
+use super::revision::Revision;
 use super::{Format, Opaque, OpaqueSet};
 
 /// An opaque set of the running program.
@@ -13,14 +15,20 @@ pub struct SetDescription {
     pub name: &'static str,
     /// Returns `true` if encoded contents have the set's Rust type.
     pub accepts: fn(Format, &[u8]) -> bool,
+    /// Returns the revision of encoded contents. Those of another type keep their encoding.
+    pub revise: fn(Format, &[u8]) -> Revision,
 }
 
-impl<T, S: OpaqueSet<T>> Opaque<T, S> {
+impl<T: Debug, S: OpaqueSet<T>> Opaque<T, S> {
     /// The description of the set.
     #[doc(hidden)]
     pub const SET: SetDescription = SetDescription {
         name: S::NAME,
-        accepts: |format, contents| Self::decode(format, contents).is_ok(),
+        accepts: |format, contents| Self::check(format, contents).is_ok(),
+        revise: |format, contents| match Self::check(format, contents) {
+            Ok(Some(value)) => Self::revise(&value, contents),
+            Ok(None) | Err(_) => Ok(None),
+        },
     };
 }
 

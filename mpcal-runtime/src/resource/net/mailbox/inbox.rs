@@ -13,6 +13,8 @@ use super::wire::violation;
 use crate::health::DropCause;
 use crate::resource::local::queue::AnyQueue;
 use crate::value::opaque::interning::with_interning;
+use crate::value::opaque::renaming::SetDescription;
+use crate::value::opaque::revision::{take_refusal, with_sets};
 
 /// The error message with which a connection is closed after the same remote process has opened a newer connection.
 pub(super) const SUPERSEDED: &str = "connection superseded by a newer one from the same peer";
@@ -21,6 +23,7 @@ pub(super) const SUPERSEDED: &str = "connection superseded by a newer one from t
 pub(super) struct Inbox {
     pub(super) queue: Arc<AnyQueue>,
     pub(super) types: MailboxTypes,
+    pub(super) opaque_sets: Arc<[SetDescription]>,
 }
 
 /// The slot of a message of an inbox's type.
@@ -56,7 +59,8 @@ impl Inbox {
 
     /// Decodes a message for a later call of [`accept`](Self::accept).
     pub(super) fn decode(&self, payload: &[u8]) -> io::Result<Decoded> {
-        with_interning(|| (self.types.decode_boxed)(payload)).ok_or_else(|| self.undecodable())
+        let decode = || with_interning(|| (self.types.decode_boxed)(payload));
+        with_sets(&self.opaque_sets, decode).ok_or_else(|| self.undecodable())
     }
 
     /// Appends a message, unless it is a duplicate.
@@ -67,8 +71,9 @@ impl Inbox {
         };
 
         let mut outcome = Ok(());
-        let decoded =
-            (self.types.decode)(payload, &mut |slot| outcome = self.append(slot, envelope));
+        let decoded = with_sets(&self.opaque_sets, || {
+            (self.types.decode)(payload, &mut |slot| outcome = self.append(slot, envelope))
+        });
         decoded.ok_or_else(|| self.undecodable()).and(outcome)
     }
 
@@ -115,6 +120,11 @@ impl Inbox {
 
     fn undecodable(&self) -> io::Error {
         let expected = self.types.message_name;
+        if let Some(reason) = take_refusal() {
+            return violation(format!(
+                "cannot decode a message as `{expected}` until this node has the sender's type: {reason}"
+            ));
+        }
         violation(format!(
             "cannot decode a message as `{expected}`: build both nodes with the same message type"
         ))

@@ -30,6 +30,7 @@ use crate::resource::local::queue::AnyQueue;
 use crate::resource::net::peers::Peers;
 use crate::txn::section::hash_process;
 use crate::value::Value;
+use crate::value::opaque::renaming::SetDescription;
 use crate::wal::Wal;
 
 /// A function that starts the tasks of recovered mailboxes.
@@ -59,6 +60,8 @@ pub(crate) struct MailboxSettings {
     pub(crate) absent: Vec<AnyIndex>,
     /// The mailboxes that accept messages although no process reads them.
     pub(crate) unread: BTreeSet<AnyIndex>,
+    /// The sets whose elements are revised inside dynamic values.
+    pub(crate) opaque_sets: Arc<[SetDescription]>,
 }
 
 impl MailboxSettings {
@@ -79,6 +82,7 @@ impl MailboxSettings {
             smallest_bound: None,
             absent: Vec::new(),
             unread: BTreeSet::new(),
+            opaque_sets: Arc::default(),
         }
     }
 
@@ -244,6 +248,7 @@ impl MailboxSettings {
             log,
             routes: options,
             has_bulk,
+            opaque_sets,
             ..
         } = self;
         let process = options.process.as_deref().map(hash_process);
@@ -326,7 +331,15 @@ impl MailboxSettings {
             let incarnations = routes.log().map(Incarnations::next).transpose()?;
             let receiving_end = |(index, queue): &(AnyIndex, Arc<AnyQueue>)| {
                 let queue = queue.clone();
-                (index.encode(), Arc::new(Inbox { queue, types }))
+                let opaque_sets = opaque_sets.clone();
+                (
+                    index.encode(),
+                    Arc::new(Inbox {
+                        queue,
+                        types,
+                        opaque_sets,
+                    }),
+                )
             };
             let endpoint = Arc::new(Endpoint {
                 session: host::unique()?,

@@ -11,8 +11,11 @@
 mod reader;
 mod writer;
 
-pub(super) use self::reader::Reader;
-pub(super) use self::writer::Writer;
+pub use self::reader::Reader;
+pub use self::writer::Writer;
+
+/// The start of a value in this encoding. MessagePack reserves the first byte.
+pub const PREFIX: [u8; 2] = [0xc1, 1];
 
 const END: u8 = 0;
 const UNIT: u8 = 1;
@@ -42,7 +45,7 @@ const CHAR: u8 = 22;
 /// A failure of the file, or of a type's implementation of serde's traits.
 #[derive(Debug, thiserror::Error)]
 #[error(transparent)]
-pub(super) struct Error(#[from] pub std::io::Error);
+pub struct Error(#[from] pub std::io::Error);
 
 type Result<T> = std::result::Result<T, Error>;
 

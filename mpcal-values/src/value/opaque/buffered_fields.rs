@@ -19,10 +19,10 @@ type Entries = [(Tree, Tree)];
 
 /// The number of occurrences of each byte in an encoding, which does not depend on the order of a hash table.
 #[derive(PartialEq)]
-pub(super) struct Histogram([u32; 256]);
+pub struct Histogram([u32; 256]);
 
-impl Histogram {
-    pub(super) fn new() -> Self {
+impl Default for Histogram {
+    fn default() -> Self {
         Self([0; 256])
     }
 }
@@ -43,7 +43,7 @@ impl Write for Histogram {
 
 /// Returns the name of a field of `stored` that its type has dropped. `rewritten` is the decoded value, and
 /// `decodes_alike` returns `true` if a tree decodes as that value.
-pub(super) fn find_dropped(
+pub fn find_dropped(
     mut stored: Tree,
     rewritten: Tree,
     decodes_alike: &dyn Fn(&Tree) -> bool,

@@ -6,14 +6,14 @@ use serde::ser::{self, Serialize, Serializer};
 
 use super::*;
 
-pub(in crate::codec) struct Writer<'w> {
+pub struct Writer<'w> {
     sink: &'w mut dyn Write,
     /// The number of `Some`s directly around the next value.
     some_count: usize,
 }
 
 impl<'w> Writer<'w> {
-    pub(in crate::codec) fn new(sink: &'w mut dyn Write) -> Self {
+    pub fn new(sink: &'w mut dyn Write) -> Self {
         Self {
             sink,
             some_count: 0,

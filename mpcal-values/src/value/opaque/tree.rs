@@ -6,7 +6,7 @@ use serde::de::{Deserializer, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Serialize, Serializer};
 
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub(super) enum Tree {
+pub enum Tree {
     Unit,
     Bool(bool),
     Char(char),

@@ -11,7 +11,7 @@ use serde::de::{
     VariantAccess, Visitor,
 };
 
-pub(super) struct Findings {
+pub struct Findings {
     /// The path of the first ignored field, such as `order.note`.
     pub unknown: Option<String>,
     /// `true` if some part was read without its type, so that serde may have dropped a field unseen.
@@ -19,7 +19,7 @@ pub(super) struct Findings {
 }
 
 /// Deserializes a value, and observes which fields it ignores.
-pub(super) fn deserialize<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
+pub fn deserialize<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
     source: D,
 ) -> Result<(T, Findings), D::Error> {
     let tracker = Tracker::default();

@@ -10,14 +10,14 @@ use super::*;
 /// The deepest nesting that is read, so that a client's value cannot overflow the stack.
 const MAX_DEPTH: usize = 256;
 
-pub(in crate::codec) struct Reader<'r> {
+pub struct Reader<'r> {
     source: &'r mut dyn BufRead,
     scratch: Vec<u8>,
     depth: usize,
 }
 
 impl<'r> Reader<'r> {
-    pub(in crate::codec) fn new(source: &'r mut dyn BufRead) -> Self {
+    pub fn new(source: &'r mut dyn BufRead) -> Self {
         Self {
             source,
             scratch: Vec::new(),

@@ -1,0 +1,50 @@
+//! The revision of a stored value's opaque parts, after an edit of their Rust types.
+//!
+//! A delta names a key or an element by its encoding, and two stored encodings may now be one value. The deltas are
+//! therefore replayed with the stored encodings, and only the final value is revised.
+
+use std::io;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::{PAYLOAD, ResourceTypes, resolve};
+use crate::base::encoding::{encode, stored};
+use crate::value::Schema;
+use crate::value::opaque::interning::with_interning;
+use crate::value::opaque::revision::{Revisions, deferring};
+
+impl ResourceTypes {
+    /// Returns the payload that `replay` rebuilds from the log, with the encodings that equal new values have.
+    pub(crate) fn revised<T: Serialize + DeserializeOwned>(
+        &self,
+        replay: impl FnOnce() -> io::Result<T>,
+    ) -> io::Result<T> {
+        // Without a schema, each opaque value is revised as it is decoded.
+        let Some(schema) = &self.current.schemas[PAYLOAD] else {
+            return replay();
+        };
+
+        let (value, revisions) = deferring(replay);
+        let value = value?;
+        if revisions.is_empty() {
+            return Ok(value);
+        }
+
+        let revised = self.revise(schema, &encode(&value), &revisions)?;
+        drop(value);
+        let (value, _) = deferring(|| with_interning(|| stored::decode(&revised)));
+        value.ok_or_else(|| self.undecodable())
+    }
+
+    fn revise(&self, schema: &Schema, bytes: &[u8], revisions: &Revisions) -> io::Result<Vec<u8>> {
+        let (value, _) = deferring(|| stored::decode_dynamic(schema, bytes));
+        let value = value.ok_or_else(|| self.undecodable())?;
+
+        let revised = revisions
+            .apply(&value)
+            .map_err(|reason| self.refusal(&reason))?;
+        resolve::resolve(schema, &revised, None)
+            .map_err(|mismatch| self.refusal(&mismatch.to_string()))
+    }
+}
