@@ -96,9 +96,9 @@ impl<T: Data> Elements for Set<T> {
             return Some(T::to_value(&element));
         }
 
-        // The dynamic type reads no sets and no model values, but the elements show which was meant.
-        let mut elements = self.iter();
-        let written = elements.find(|element| super::json::to_value(*element) == *json);
+        // A file need not mark a set or a model value, because the elements show which was meant.
+        let unmarked = |element: &T| super::json::write(&readable::with(|| element.to_value()));
+        let written = self.iter().find(|element| unmarked(element) == *json);
         written.map(Data::to_value)
     }
 }

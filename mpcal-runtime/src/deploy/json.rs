@@ -4,15 +4,17 @@
 //!
 //! | in the model | in JSON |
 //! | --- | --- |
-//! | a string or a model value | a string |
+//! | `Nil` | `null` |
+//! | a string or another model value | a string |
 //! | a set, a tuple, or a function whose domain is `1..n` | an array |
 //! | a record | an object, with the model's spelling of the fields |
 //! | any other function | an object, in which a key that is not a string is its JSON text |
 //! | an opaque value | the serde form of its Rust type |
 //!
-//! The Rust type decides what a string or an array is read as. A value therefore does not read back if its type allows
-//! two meanings. In particular, the dynamic type [`Value`] reads strings and sequences, but no model values, opaque
-//! values or sets.
+//! The Rust type decides what a string or an array is read as. Where it allows two meanings, as the dynamic type
+//! [`Value`] does, the plain form is the string, the sequence or the record, and the other value is *marked*:
+//! `{"#model": "Red"}`, `{"#set": [1, 2]}`, `{"#map": [[0, true]]}` or `{"#opaque": 7}`. The only placeholder of such a
+//! type is `null`, whatever its name.
 //!
 //! # Examples
 //!
@@ -27,14 +29,16 @@
 //! ```
 
 mod contents;
+mod marks;
 mod reader;
+mod writer;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use self::reader::Reader;
 use super::error::{Error, Result};
 use crate::value::opaque::readable;
-use crate::value::{Data, Value};
+use crate::value::{Data, Schema, Value};
 
 /// A wrapper that gives a value this module's form in any self-describing serde format.
 ///
@@ -74,7 +78,8 @@ impl<'de, T: Data> Deserialize<'de> for Json<T> {
 /// Converts `value` to JSON.
 #[must_use]
 pub fn to_value<T: Data>(value: &T) -> serde_json::Value {
-    write(&readable::with(|| value.to_value()))
+    let (value, schema) = readable::with(|| (value.to_value(), T::schema()));
+    writer::write(&value, &schema.unwrap_or(Schema::Value))
 }
 
 /// Converts `value` to JSON text on one line.
@@ -113,7 +118,7 @@ pub(super) fn read<T: Data>(json: &serde_json::Value) -> Result<T> {
     Ok(typed.expect("the reader succeeds only after a conversion"))
 }
 
-/// Converts `value` to JSON. A key that is not a string is written as its JSON text.
+/// Converts `value` to JSON without `null` or marks, which suits TOML and names but may be read as another value.
 ///
 /// Opaque values must be in their [`readable`] form.
 pub(super) fn write(value: &Value) -> serde_json::Value {
@@ -149,7 +154,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::value::generated::kinds;
+    use crate::value::generated::{kinds, optional};
     use crate::value::opaque::{Bytes, MessagePack, Opaque, OpaqueSet, Raw};
     use crate::value::{Atom, Function, Seq, Set, Str};
 
@@ -179,6 +184,13 @@ mod tests {
     }
     kinds!(NameOrInt { Name(Thing<String>) = as_name, as_name_mut, Int(i64) = as_int, as_int_mut });
 
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+    enum StrOrNobody {
+        Nobody,
+        Some(Str),
+    }
+    optional!(StrOrNobody { Some(Str) = 1, Nobody = Model("Nobody") });
+
     fn keyed<K: Data>(keys: impl IntoIterator<Item = K>) -> Function<K, bool> {
         keys.into_iter().map(|key| (key, true)).collect()
     }
@@ -198,6 +210,43 @@ mod tests {
     }
 
     #[test]
+    fn a_placeholder_differs_from_the_string_of_its_name() {
+        check(None::<Str>, json!(null));
+        check(Some(Str::from("Nil")), json!("Nil"));
+        check(StrOrNobody::Nobody, json!(null));
+        check(StrOrNobody::Some("Nobody".into()), json!("Nobody"));
+        check(Some(Thing::new("Nil".to_owned())), json!("Nil"));
+        check(Some(Thing::new(None::<u8>)), json!({"#opaque": null}));
+        check(
+            keyed([None, Some(Str::from("null"))]),
+            json!({"#map": [[null, true], ["null", true]]}),
+        );
+
+        // TOML has no `null`.
+        assert_eq!(read(&json!("Nil")), Ok(None::<i64>));
+        assert_eq!(read(&json!("Nil")), Ok(None::<Thing<u64>>));
+        assert_eq!(read(&json!({"#model": "Nil"})), Ok(None::<Str>));
+    }
+
+    #[test]
+    fn every_dynamic_value_reads_back() {
+        let red = || Value::Model("Red".into());
+        check(Value::Model("Nil".into()), json!(null));
+        check(red(), json!({"#model": "Red"}));
+        check(Value::Str("Red".into()), json!("Red"));
+        check(Set::from([1_i64]).to_value(), json!({"#set": [1]}));
+        check(keyed([0_i64]).to_value(), json!({"#map": [[0, true]]}));
+        check(keyed([Str::from("0")]).to_value(), json!({"0": true}));
+        check(
+            Value::record([("#model", Value::Str("Red".into()))]),
+            json!({"#map": [["#model", "Red"]]}),
+        );
+
+        let opaque = Thing::new(7_u8).to_value();
+        check(opaque, json!({"#model": "~Things:m07"}));
+    }
+
+    #[test]
     fn any_value_can_be_a_key() {
         check(
             keyed([(1_i64, Str::from("a"))]),
@@ -205,7 +254,7 @@ mod tests {
         );
         check(keyed([Set::from([1_i64])]), json!({"[1]": true}));
         check(keyed([Str::from("1")]), json!({"1": true}));
-        check(keyed([None, Some(3_i64)]), json!({"Nil": true, "3": true}));
+        check(keyed([None, Some(3_i64)]), json!({"null": true, "3": true}));
         check(keyed([keyed([0_i64])]), json!({r#"{"0":true}"#: true}));
         check(keyed([1_i64, 2]), json!([true, true]));
         check(keyed::<(i64, i64)>([]), json!([]));
@@ -218,7 +267,7 @@ mod tests {
         check(keyed([Thing::new((1_u8, 2_u8))]), json!({"[1,2]": true}));
         check(
             keyed([None, Some(Thing::new(7_u64))]),
-            json!({"Nil": true, "7": true}),
+            json!({"#map": [[null, true], [7, true]]}),
         );
 
         let payloads = [&b"\xff"[..], b"[255]", b"[1]"];

@@ -39,11 +39,13 @@ fn as_type(given: &Value, expected: &Type, types: &Types) -> Option<Value> {
         (Type::Value, _)
         | (Type::Bool, Value::Bool(_))
         | (Type::Int, Value::Int(_))
-        | (Type::Str, Value::Str(_)) => Some(given.clone()),
+        | (Type::Str, Value::Str(_))
+        | (Type::Atom | Type::Enum(_) | Type::Optional(..), Value::Model(_)) => Some(given.clone()),
         (Type::Atom, Value::Str(_)) => convert(given, Some(&Value::DEFAULT_INIT)),
         (Type::Enum(id), _) => as_tag(given, *id, types),
         (Type::Optional(id, payload), _) => {
-            as_tag(given, *id, types).or_else(|| part(given, payload))
+            // A string is a placeholder only if the payload cannot be that string.
+            part(given, payload).or_else(|| as_tag(given, *id, types))
         }
         (Type::Kinds(_, kinds), _) => kinds.iter().find_map(|kind| part(given, kind)),
         (Type::Set(item), Value::Seq(items)) => {

@@ -2,6 +2,7 @@
 
 use serde_json::{Map, Value as Json};
 
+use super::marks::{Mark, NIL, null_value, variants};
 use super::{contents, write};
 use crate::deploy::error::{Error, Result, list};
 use crate::value::opaque::readable;
@@ -10,7 +11,7 @@ use crate::value::{Eval, Function, Schema, Value};
 /// One way to read JSON. A schema does not describe an opaque type's contents, so any JSON may be an opaque value.
 #[derive(Clone, Copy)]
 pub(super) struct Reader {
-    /// `true` to try an opaque variant of an enum only if no other variant fits.
+    /// `true` to read a string as a model value even if the type has an opaque variant, whose Rust type may refuse it.
     is_opaque_last: bool,
 }
 
@@ -30,8 +31,28 @@ impl Reader {
         attempt(false).or_else(|error| attempt(true).map_err(|_| error))
     }
 
+    /// Returns `true` if `json` is read as the opaque variant of `schema`, provided that its Rust type accepts it.
+    pub(super) fn reads_opaque(json: &Json, schema: &Schema) -> bool {
+        let reader = Self {
+            is_opaque_last: false,
+        };
+        let value = reader.value(json, schema);
+        value.is_ok_and(|value| contents::is_opaque(&value))
+    }
+
     /// Converts `json` to a value that `schema` describes, or returns the reason why it is none.
     fn value(self, json: &Json, schema: &Schema) -> Result<Value, String> {
+        if readable::is_opaque(schema) {
+            return contents::wrap(&[json]);
+        }
+        if let Schema::OneOf(_) = schema {
+            return self.variant(json, schema);
+        }
+        if let Some((mark, contents)) = Mark::of(json) {
+            let value = self.marked(mark, contents, schema);
+            return value.unwrap_or_else(|| Err(mismatch(schema, json)));
+        }
+
         let items = |items: &[Json], schema| {
             items
                 .iter()
@@ -39,7 +60,8 @@ impl Reader {
                 .collect::<Result<Vec<_>, _>>()
         };
         Ok(match (schema, json) {
-            (schema, json) if readable::is_opaque(schema) => contents::wrap(&[json])?,
+            (Schema::Model | Schema::Value, Json::Null) => NIL,
+            (Schema::Constant(value), Json::Null) if *value == NIL => NIL,
             (Schema::Bool | Schema::Value, Json::Bool(truth)) => Value::Bool(*truth),
             (Schema::Int | Schema::Value, Json::Number(number)) => Value::Int(
                 number
@@ -81,19 +103,67 @@ impl Reader {
                 };
                 Value::function(fields.iter().map(field).collect::<Result<_, String>>()?)
             }
-            (Schema::OneOf(variants), json) => {
-                // A named constant, such as `Nil`, takes precedence over the string that is spelled like it.
-                let mut variants: Vec<_> = variants.iter().collect();
-                variants.sort_by_key(|variant| match readable::is_opaque(variant) {
-                    true => 1 + u8::from(self.is_opaque_last),
-                    false => u8::from(!matches!(variant, Schema::Constant(_))),
-                });
-                let found = variants
-                    .into_iter()
-                    .find_map(|variant| self.value(json, variant).ok());
-                found.ok_or_else(|| format!("expected {}, found {json}", describe(schema)))?
+            _ => return Err(mismatch(schema, json)),
+        })
+    }
+
+    /// Converts `json` to a value of the first suitable variant of the union `schema`.
+    fn variant(self, json: &Json, schema: &Schema) -> Result<Value, String> {
+        let mut variants = variants(schema);
+        if let Some(placeholder) = json.is_null().then(|| null_value(&variants)).flatten() {
+            return Ok(placeholder);
+        }
+        if let Some((Mark::Opaque, contents)) = Mark::of(json)
+            && variants.iter().any(|variant| readable::is_opaque(variant))
+        {
+            return contents::wrap(&[contents]);
+        }
+
+        // The writer marks a value wherever an earlier variant would take its plain form.
+        variants.sort_by_key(|variant| match variant {
+            _ if readable::is_opaque(variant) => 3 + 2 * u8::from(self.is_opaque_last),
+            Schema::Model | Schema::Constant(Value::Model(_)) if json.is_string() => 4,
+            Schema::Set(_) => 2,
+            Schema::Constant(_) => 0,
+            _ => 1,
+        });
+        let found = variants
+            .into_iter()
+            .find_map(|variant| self.value(json, variant).ok());
+        found.ok_or_else(|| mismatch(schema, json))
+    }
+
+    /// Converts the contents of a marked value. Returns `None` if `schema` has no value of that kind.
+    fn marked(self, mark: Mark, contents: &Json, schema: &Schema) -> Option<Result<Value, String>> {
+        let set = |array: &[Json], item: &Schema| {
+            let items = array.iter().map(|json| self.value(json, item));
+            items.collect::<Result<_, _>>().map(Value::Set)
+        };
+        let function = |pairs: &[Json], keys: &Schema, values: &Schema| {
+            let entry = |pair: &Json| match pair.as_array().map(Vec::as_slice) {
+                Some([key, value]) => Ok((self.value(key, keys)?, self.value(value, values)?)),
+                _ => Err(format!("expected a key and a value, found {pair}")),
+            };
+            let entries = pairs.iter().map(entry);
+            entries.collect::<Result<_, String>>().map(Value::function)
+        };
+
+        Some(match (mark, contents, schema) {
+            (Mark::Model, Json::String(name), Schema::Model | Schema::Value) => {
+                Ok(Value::Model(name.as_str().into()))
             }
-            _ => return Err(format!("expected {}, found {json}", describe(schema))),
+            (Mark::Model, Json::String(name), Schema::Constant(value @ Value::Model(own)))
+                if own.as_str() == name =>
+            {
+                Ok(value.clone())
+            }
+            (Mark::Set, Json::Array(array), Schema::Set(item)) => set(array, item),
+            (Mark::Set, Json::Array(array), Schema::Value) => set(array, schema),
+            (Mark::Map, Json::Array(pairs), Schema::Function(types)) => {
+                function(pairs, &types.0, &types.1)
+            }
+            (Mark::Map, Json::Array(pairs), Schema::Value) => function(pairs, schema, schema),
+            _ => return None,
         })
     }
 
@@ -136,6 +206,10 @@ impl Reader {
     }
 }
 
+fn mismatch(schema: &Schema, json: &Json) -> String {
+    format!("expected {}, found {json}", describe(schema))
+}
+
 fn has_keys(object: &Map<String, Json>, fields: &[(String, Schema)]) -> bool {
     object.len() == fields.len() && fields.iter().all(|(name, _)| object.contains_key(name))
 }
@@ -160,6 +234,7 @@ fn describe(schema: &Schema) -> String {
             .collect::<Vec<_>>()
             .join(" or "),
         Schema::Constant(_) if readable::is_opaque(schema) => "a value of its Rust type".to_owned(),
+        Schema::Constant(value) if *value == NIL => "null".to_owned(),
         Schema::Constant(value) => write(value).to_string(),
     }
 }

@@ -59,7 +59,7 @@ fn print_last_replies(ports: &[Port]) -> LocalBoxFuture<'_, ()> {
     Box::pin(async move { _ = print.await })
 }
 
-fn print_reply(ports: &[Port], id: &Value, reply: &Value) {
+fn print_reply(ports: &[Port], id: &Value, reply: &str) {
     let has_several_writers = ports.iter().filter_map(Port::replies).nth(1).is_some();
     let prefix = if has_several_writers {
         format!("{} ", json::key_text(id))
@@ -68,7 +68,7 @@ fn print_reply(ports: &[Port], id: &Value, reply: &Value) {
     };
 
     // The node keeps running if nothing reads its output.
-    let _ = writeln!(io::stdout(), "{prefix}{}", json::write(reply));
+    let _ = writeln!(io::stdout(), "{prefix}{reply}");
 }
 
 /// Submits each line of standard input as a request. A malformed line is logged and skipped.

@@ -10,12 +10,12 @@ use super::{Bindings, Erased, Mode, NodeWiring, Parameter, Start, Usage};
 use crate::deploy::error::{Error, Result};
 use crate::deploy::node::{CAPACITY, NodeCore};
 use crate::deploy::plan::Plan;
+#[cfg(feature = "deploy")]
 use crate::host::Boxed;
 use crate::resource::{Backlog, Durable, InputSender, OutputReceiver, input};
 use crate::standard::{
     AcceptedSet, CheckedClient, CheckedSender, ClientHandle, PairingTable, RequestFilter,
 };
-use crate::value::opaque::readable;
 use crate::value::{Data, Eval, Value};
 
 /// The name under which a process's [`ClientHandle`] is among the handles of its parameters.
@@ -69,13 +69,10 @@ pub(in crate::deploy) trait RequestPort: Send + Sync {
 }
 
 /// A queue of replies without its type.
-#[cfg_attr(
-    not(feature = "deploy"),
-    allow(dead_code, reason = "only `main` has a console")
-)]
 pub(in crate::deploy) trait ReplyPort: Send + Sync {
-    /// Waits for the next reply, whose opaque values are in their readable form.
-    fn receive(&self) -> Boxed<Value>;
+    /// Waits for the next reply, and returns its JSON text.
+    #[cfg(feature = "deploy")]
+    fn receive(&self) -> Boxed<String>;
 }
 
 impl<T: Data> RequestPort for (InputSender<T>, RequestFilter<T>) {
@@ -92,11 +89,12 @@ impl<T: Data> RequestPort for (InputSender<T>, RequestFilter<T>) {
 }
 
 impl<T: Data> ReplyPort for OutputReceiver<T> {
-    fn receive(&self) -> Boxed<Value> {
+    #[cfg(feature = "deploy")]
+    fn receive(&self) -> Boxed<String> {
         let queue = self.clone();
         Box::pin(async move {
             let reply = OutputReceiver::receive(&queue).await;
-            readable::with(|| reply.to_value())
+            crate::deploy::json::to_string(&reply)
         })
     }
 }
