@@ -206,6 +206,10 @@ fn convert(given: &Value, sample: Option<&Value>) -> Option<Value> {
             });
             elements.collect::<Option<_>>().map(Value::Set)
         }
+        (Value::Set(items), Some(Value::Set(_))) => {
+            convert(&Value::Seq(items.iter().cloned().collect()), sample)
+        }
+        (Value::Model(_), _) => Some(given.clone()),
         (Value::Str(name), Some(Value::Model(_))) => {
             // A configuration can name a model value only with an identifier. A string is as distinct from the others.
             let is_identifier = name.starts_with(|c: char| c.is_ascii_alphabetic())

@@ -48,6 +48,10 @@ fn as_type(given: &Value, expected: &Type, types: &Types) -> Option<Value> {
             part(given, payload).or_else(|| as_tag(given, *id, types))
         }
         (Type::Kinds(_, kinds), _) => kinds.iter().find_map(|kind| part(given, kind)),
+        (Type::Set(item), Value::Set(items)) => {
+            let items = items.iter().map(|value| part(value, item));
+            items.collect::<Option<_>>().map(Value::Set)
+        }
         (Type::Set(item), Value::Seq(items)) => {
             let items = items.iter().map(|value| part(value, item));
             items.collect::<Option<_>>().map(Value::Set)
