@@ -56,6 +56,16 @@ async fn an_element_moves_to_the_only_set_that_fits() -> Result<()> {
 }
 
 #[tokio::test]
+async fn an_element_gets_the_encoding_of_an_equal_new_one() -> Result<()> {
+    // The string "a", with a longer header than it needs.
+    let data = tempfile::tempdir()?;
+    store(data.path(), "~Ids:md90161").await?;
+
+    assert!(is_duplicate(data.path(), "a").await?);
+    Ok(())
+}
+
+#[tokio::test]
 async fn an_element_that_fits_two_new_sets_is_refused() -> Result<()> {
     let data = tempfile::tempdir()?;
     store(data.path(), "~Keys:m07").await?;

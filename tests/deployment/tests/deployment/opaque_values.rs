@@ -1,6 +1,6 @@
 //! Opaque values by themselves: their order, their encodings, and their storage in the write-ahead log.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fmt::Debug;
 use std::io;
 use std::path::Path;
@@ -9,7 +9,7 @@ use mpcal_runtime::MappingMacro;
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::resource::Durable;
 use mpcal_runtime::value::opaque::{MessagePack, OpaqueSet, readable};
-use mpcal_runtime::value::{Atom, Bytes, Data, Function, Opaque, Seq, Value};
+use mpcal_runtime::value::{Atom, Bytes, Data, Function, Opaque, Seq, Set, Value};
 use mpcal_runtime::wal::{Wal, WalConfig};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -18,7 +18,6 @@ use uuid::Uuid;
 
 use crate::opaque::model::{Constants, Request, Values, ValuesOrNoValue};
 use crate::opaque::put;
-use crate::warnings::check_stderr;
 
 enum Things {}
 
@@ -197,26 +196,32 @@ fn samples_have_stand_ins() {
 }
 
 #[test]
-fn a_value_that_its_encoding_would_change_is_refused() {
-    #[derive(Debug, Serialize, Deserialize)]
+fn a_value_is_kept_or_refused_but_never_changed() {
+    #[derive(Debug, PartialEq, Serialize, Deserialize)]
     #[serde(untagged)]
     enum Amount {
         Pieces(u32),
+        Returned(u32),
         Grams(u64),
         Scanned(std::net::IpAddr),
     }
 
-    for error in [
-        Thing::try_new(Some(None::<u8>)).unwrap_err(),
-        Thing::try_new(Some(json!(null))).unwrap_err(),
-        Thing::try_new(Amount::Grams(500)).unwrap_err(),
-    ] {
+    for amount in [Amount::Returned(5), Amount::Grams(500)] {
+        let error = Thing::try_new(vec![Box::new(amount)]).unwrap_err();
         assert!(error.0.contains("read back as another value"), "{error}");
     }
-    assert_eq!(*Thing::new(Some(json!(null))), None);
-    assert!(Thing::try_new(Amount::Scanned([127, 0, 0, 1].into())).is_err());
+    assert!(std::panic::catch_unwind(|| drop(Thing::new(Amount::Returned(5)))).is_err());
 
-    let table: std::collections::HashSet<u8> = (0..50).collect();
+    let cleared = Thing::new(Some(None::<u8>));
+    assert_eq!(*cleared, Some(None));
+    assert_ne!(cleared, Thing::new(None));
+    assert_eq!(Thing::from_value(&cleared.to_value()), Ok(cleared));
+    assert_eq!(*Thing::new(Some(json!(null))), Some(json!(null)));
+
+    let scanned = || Amount::Scanned([127, 0, 0, 1].into());
+    assert_eq!(*Thing::new(scanned()), scanned());
+
+    let table: HashSet<u8> = (0..50).collect();
     assert!(Thing::try_new((Amount::Pieces(500), table, Uuid::from_u128(7))).is_ok());
 }
 
@@ -273,51 +278,141 @@ fn json_has_the_rust_values() {
     );
 }
 
-fn assert_encoding_warnings(count: usize, scenario: impl FnOnce()) {
-    check_stderr(scenario, |text| {
-        let warning = "equal elements of Things can have different encodings";
-        assert_eq!(text.matches(warning).count(), count, "{text}");
-    });
+#[test]
+fn equal_hash_tables_are_equal() {
+    #[derive(Debug, PartialEq, Serialize, Deserialize)]
+    #[serde(tag = "kind")]
+    enum Tagged {
+        Counts(HashMap<String, u8>),
+    }
+
+    #[derive(Debug, PartialEq, Serialize, Deserialize)]
+    struct Basket {
+        nested: Vec<HashMap<(u8, u8), HashSet<String>>>,
+        tagged: Tagged,
+        cleared: Option<Option<u8>>,
+        #[serde(flatten)]
+        rest: HashMap<String, u8>,
+    }
+
+    let counts = || {
+        (0..20)
+            .map(|n| (n.to_string(), n))
+            .collect::<HashMap<_, _>>()
+    };
+    for cleared in [None, Some(None)] {
+        let basket = || Basket {
+            nested: vec![
+                (0..9)
+                    .map(|n| ((n, n), counts().into_keys().collect()))
+                    .collect(),
+            ],
+            tagged: Tagged::Counts(counts()),
+            cleared,
+            rest: counts(),
+        };
+        assert_eq!(Thing::new(basket()), Thing::new(basket()));
+        assert_eq!(*Thing::new(basket()), basket());
+    }
+
+    let sorted: BTreeMap<_, _> = counts().into_iter().collect();
+    assert_eq!(
+        Thing::new(counts()).to_value(),
+        Thing::new(sorted).to_value()
+    );
+    assert_ne!(Thing::new(vec![1, 2]), Thing::new(vec![2, 1]));
 }
 
 #[test]
-fn a_hash_map_is_reported_once() {
-    assert_encoding_warnings(1, || {
-        for _ in 0..2 {
-            let table: HashMap<u8, u8> = (0..50).zip(0..).collect();
-            drop(Thing::new(table));
+fn a_hash_table_that_hides_its_type_is_refused() {
+    #[derive(Debug, Deserialize)]
+    struct Hidden(HashSet<u8>);
+
+    impl Serialize for Hidden {
+        fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+            Vec::from_iter(&self.0).serialize(serializer)
         }
-    });
+    }
+
+    let error = Thing::try_new(Hidden((0..50).collect())).unwrap_err();
+    assert!(error.0.contains("several encodings"), "{error}");
 }
 
 #[test]
-fn a_value_without_an_added_field_is_reported() {
+fn a_decoded_value_equals_the_same_new_one_or_is_refused() {
     #[derive(Debug, Serialize, Deserialize)]
-    struct Extended {
+    struct Parcel {
+        #[serde(alias = "volume")]
         size: u8,
         #[serde(default)]
         weight: u8,
+        #[serde(default, skip_serializing)]
+        #[allow(dead_code, reason = "the field is only discarded")]
+        note: String,
     }
 
-    assert_encoding_warnings(1, || {
-        let stored = Thing::new(json!({"size": 1})).to_value();
-        assert_eq!(Thing::<Extended>::from_value(&stored).unwrap().size, 1);
-    });
+    let parcel = || Parcel {
+        size: 1,
+        weight: 0,
+        note: String::new(),
+    };
+    for old in [json!({"size": 1}), json!({"volume": 1, "note": "fragile"})] {
+        let read = Thing::from_value(&Thing::new(old).to_value());
+        assert_eq!(read, Ok(Thing::new(parcel())));
+    }
+
+    let newer = Thing::new(json!({"kind": "Point", "size": 1})).to_value();
+    let plain = Thing::<Parcel>::from_value(&newer).unwrap_err();
+    assert!(plain.0.contains("`kind` would be lost"), "{plain}");
+    let tagged = Thing::<Shape>::from_value(&newer).unwrap_err();
+    assert!(tagged.0.contains("`size` would be lost"), "{tagged}");
 }
 
-#[test]
-fn a_value_with_one_encoding_is_not_reported() {
-    assert_encoding_warnings(0, || {
-        let shapes = BTreeMap::from([(1, Shape::Point), (2, Shape::Circle { radius: None })]);
-        drop(Thing::new(shapes));
-        drop(Thing::new(vec!["long".repeat(100); 1000]));
-    });
+#[tokio::test]
+async fn a_stored_field_that_the_type_lacks_refuses_the_start() {
+    #[derive(Debug, Serialize, Deserialize)]
+    struct Renamed {
+        voucher: Option<String>,
+    }
+
+    let directory = tempfile::tempdir().unwrap();
+    let stored = Seq::from([Thing::new(json!({"coupon": "FREE"}))]);
+    store(directory.path(), Seq::new(), stored.clone()).await;
+
+    let error = reopen(directory.path(), Seq::<Thing<Renamed>>::new(), |_| {}).await;
+    let error = error.unwrap_err().to_string();
+    assert!(error.contains("`coupon` would be lost"), "{error}");
+    assert_eq!(
+        reopen(directory.path(), Seq::new(), |_| {}).await.unwrap(),
+        stored
+    );
 }
 
-#[test]
-fn a_hash_map_after_a_long_string_is_reported() {
-    assert_encoding_warnings(1, || {
-        let table: HashMap<u8, u8> = (0..50).zip(0..).collect();
-        drop(Thing::new(("long".repeat(10_000), table)));
-    });
+#[tokio::test]
+async fn stored_encodings_of_one_value_merge_without_loss() {
+    type Stored<T> = (Set<Thing<T>>, Function<Thing<T>, i64>);
+
+    // A list has the encoding that an unsorted hash set had.
+    let list = |items: [u8; 3]| Thing::new(items.to_vec());
+    let directory = tempfile::tempdir().unwrap();
+    let wal = Wal::open(directory.path().join("node.wal"), &WalConfig::default()).unwrap();
+    let mut variable = Durable::new(&wal, "variable", Stored::default()).unwrap();
+    let receipts = Function::from_iter([(list([2, 1, 3]), 1), (list([3, 2, 1]), 2)]);
+    let others = || (10..30).map(|n| list([n, n + 1, n + 2]));
+    for element in [list([3, 2, 1]), list([2, 1, 3])] {
+        let value = (others().chain([element]).collect(), receipts.clone());
+        commit(|section| variable.write(section, &(), value.clone()))
+            .await
+            .unwrap();
+    }
+    wal.close().await.unwrap();
+    drop((variable, wal));
+
+    let key = Thing::new(HashSet::from([1_u8, 2, 3]));
+    for _ in 0..2 {
+        let reopened = reopen(directory.path(), Stored::default(), |_| {}).await;
+        let (seen, receipts) = reopened.unwrap();
+        assert!(seen.contains(&key) && seen.len() == 21);
+        assert_eq!((receipts.get(&key), receipts.len()), (Some(&1), 2));
+    }
 }
