@@ -45,6 +45,8 @@ pub use net::credentials::AcceptedCredentials;
 #[cfg(feature = "swim")]
 pub use net::failure_detector::SwimConfig;
 pub use net::failure_detector::{FailureDetector, FailureDetectorConfig, Monitor};
+#[doc(hidden)]
+pub use net::mailbox::Conversion;
 pub use net::mailbox::{
     Delivery, MailboxConfig, MailboxLengths, Mailboxes, MailboxesBuilder, Message,
 };

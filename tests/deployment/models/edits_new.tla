@@ -6,7 +6,8 @@ CONSTANT Nil
 
 Table == [
   unchanged |-> {[a |-> 1]},
-  defaulted |-> {[b |-> 1, hops |-> 1]},
+  defaulted |-> {[b |-> 1, hops |-> 0]},
+  counted |-> {[n |-> 1, hops |-> 1]},
   required |-> {[c |-> 1, retries |-> 1]},
   initialized |-> [d |-> 1, total |-> 1],
   removed |-> {[e |-> 1]},
@@ -16,11 +17,11 @@ Table == [
   oldKind |-> {[sort |-> "put", i |-> 1], [sort |-> "get"]},
   secondKind |-> {[op |-> "put", j |-> 1], [op |-> "get"]},
   sameFields |-> {[verb |-> "put"], [verb |-> "get"]},
-  split |-> {[tag |-> "left", k |-> 1, hops |-> 1], [tag |-> "right", k |-> 1]},
+  split |-> {[tag |-> "left", k |-> 1, hops |-> 0], [tag |-> "right", k |-> 1]},
   untagged |-> {[l |-> 1], [l |-> 1, hops |-> 1]},
   widened |-> {1, Nil},
   narrowed |-> {1},
-  nested |-> [n \in {5} |-> <<{[m |-> 1, hops |-> 1]}, TRUE>>],
+  nested |-> [n \in {5} |-> <<{[m |-> 1, hops |-> 0]}, TRUE>>],
   longer |-> {<<1, TRUE, 1>>}
 ]
 

@@ -7,6 +7,7 @@ CONSTANT Nil
 Table == [
   unchanged |-> {[a |-> 1]},
   defaulted |-> {[b |-> 1]},
+  counted |-> {[n |-> 1]},
   required |-> {[c |-> 1]},
   initialized |-> [d |-> 1],
   removed |-> {[e |-> 1, gone |-> 1]},

@@ -117,6 +117,7 @@ mod versions;
 mod wire;
 
 pub use self::builder::MailboxesBuilder;
+pub use self::schema::Conversion;
 #[cfg(feature = "tls")]
 pub use self::tls::{Tls, TlsMarking, TlsProfile, TlsValidity, TlsVerifiers};
 

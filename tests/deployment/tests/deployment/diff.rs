@@ -136,6 +136,13 @@ fn the_comparison_agrees_with_the_log_and_the_mailboxes() {
             .iter()
             .any(|finding| finding.path == "net.sameFields{_}.verb" && finding.message == at_once)
     );
+
+    // Whether a message with a new field reaches an old node depends on the field's value.
+    assert!(!observed(before.counted.clone(), after.counted.clone()).reaches_old_node);
+    assert!(comparison.findings.iter().any(|finding| {
+        finding.path.starts_with("net.") && finding.message.contains("another value waits")
+    }));
+
     let mut mismatches = Vec::new();
     macro_rules! rows {
         ($($field:ident $name:literal: $is_loaded:literal, $to_new:literal, $to_old:literal;)*) => {$(
@@ -152,7 +159,7 @@ fn the_comparison_agrees_with_the_log_and_the_mailboxes() {
         required "required": false, false, false;
         initialized "initialized": true, false, false;
         removed "removed": false, false, false;
-        retired "retired": false, true, true;
+        retired "retired": false, false, true;
         retyped "retyped": false, false, false;
         new_kind "newKind": true, true, false;
         old_kind "oldKind": false, false, true;

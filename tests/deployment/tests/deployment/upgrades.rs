@@ -68,8 +68,11 @@ fn old_put(id: i64) -> old::M {
 }
 
 fn new_put(id: i64) -> new::M {
-    new::M::Put { hops: 5, id }
+    new::M::Put { hops: 0, id }
 }
+
+/// A message that the old version cannot hold, because its new field differs from the default.
+const FORWARDED: new::M = new::M::Put { hops: 5, id: 9 };
 
 const AUDIT: new::M = new::M::Audit { total: 9 };
 
@@ -156,16 +159,17 @@ async fn keeper(id: i64, is_upgraded: bool, logs: Logs) -> anyhow::Result<()> {
 
 /// Sends a request every 10 ms, without waiting for replies, and expects each reply once and in order.
 async fn client(done: Arc<Notify>) -> io::Result<()> {
-    let (_wal, net) = open(0, old_mailboxes(Delivery::Durable)).await?;
+    let (_wal, net) = open(0, new_mailboxes(Delivery::Durable)).await?;
     let requests = async {
         for id in 1..=REQUESTS {
-            send(&net, 1, old_put(id)).await;
+            send(&net, 1, new_put(id)).await;
             host::sleep(Duration::from_millis(10)).await;
         }
     };
     let replies = async {
         for id in 1..=REQUESTS {
-            assert_eq!(receive(&net, 0).await, old_put(id));
+            let reply = receive(&net, 0).await;
+            assert!(matches!(reply, new::M::Put { id: answered, .. } if answered == id));
         }
     };
     tokio::join!(requests, replies);
@@ -219,6 +223,15 @@ fn a_field_is_added_to_a_message_and_a_durable_record_under_load() {
 
 #[tokio::test]
 async fn a_new_variant_waits_for_the_upgrade_and_blocks_no_other_mailbox() {
+    assert_waits_for_the_upgrade(AUDIT).await;
+}
+
+#[tokio::test]
+async fn a_new_field_that_differs_from_its_default_waits_for_the_upgrade() {
+    assert_waits_for_the_upgrade(FORWARDED).await;
+}
+
+async fn assert_waits_for_the_upgrade(held: new::M) {
     let warnings = Warnings::capture();
     let (socket, address) = listener().await;
     let receiver = old_mailboxes(Delivery::Reliable)
@@ -234,7 +247,7 @@ async fn a_new_variant_waits_for_the_upgrade_and_blocks_no_other_mailbox() {
     send(&sender, 1, new_put(1)).await;
     assert_eq!(receive(&receiver, 1).await, old_put(1));
     timeout(LIMIT, sender.flushed()).await.unwrap();
-    for (to, message) in [(1, AUDIT), (1, new_put(2)), (2, new_put(3))] {
+    for (to, message) in [(1, held.clone()), (1, new_put(2)), (2, new_put(3))] {
         send(&sender, to, message).await;
     }
     assert_eq!(receive(&receiver, 2).await, old_put(3));
@@ -258,12 +271,12 @@ async fn a_new_variant_waits_for_the_upgrade_and_blocks_no_other_mailbox() {
         .for_each(|index| _ = peers.insert(index, address.into()));
     assert_eq!(
         [receive(&receiver, 1).await, receive(&receiver, 1).await],
-        [AUDIT, new_put(2)]
+        [held, new_put(2)]
     );
 }
 
 #[tokio::test]
-async fn a_new_variant_is_dropped_by_a_lossy_link() {
+async fn a_new_variant_or_field_is_dropped_by_a_lossy_link() {
     let warnings = Warnings::capture();
     let (socket, address) = listener().await;
     let receiver = old_mailboxes(Delivery::Relaxed)
@@ -275,7 +288,7 @@ async fn a_new_variant_is_dropped_by_a_lossy_link() {
         .peers(&book([1], address))
         .open()
         .unwrap();
-    for message in [new_put(1), AUDIT, AUDIT, new_put(2)] {
+    for message in [new_put(1), FORWARDED, AUDIT, new_put(2)] {
         send(&sender, 1, message).await;
     }
     assert_eq!(

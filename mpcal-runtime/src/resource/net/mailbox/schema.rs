@@ -5,12 +5,14 @@
 //! log. An outbox always holds messages of its own node's type, so a retransmission is translated for whichever
 //! version the peer runs by then. A receiver only ever decodes its own type.
 
+mod conversion;
 mod projection;
 
 use mpcal_schema::{Type, check_compatible};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
+pub use self::conversion::Conversion;
 use super::wire::{decode, encode};
 use crate::base::encoding::decode_dynamic;
 use crate::value::{Schema, Value};
@@ -65,25 +67,8 @@ impl MessageSchema {
     ///
     /// `Err` holds the reason for refusing the peer. Both nodes reach the same verdict.
     pub(super) fn translator(&self, theirs: &[u8]) -> Result<Option<Translator>, String> {
-        let Description {
-            mut schema,
-            defaults,
-        } = decode(theirs)
-            .ok_or("handshake failed: a message schema is malformed or nested too deeply")?;
-        let mut defaults = defaults.into_iter();
-        for_each_record(&mut schema, &mut |record| {
-            let Schema::Record(fields, _) = &*record else {
-                return;
-            };
-            let named = fields
-                .iter()
-                .zip(&mut defaults)
-                .filter_map(|((name, _), value)| Some((name.clone(), value?)));
-            let named = named.collect();
-            record.set_defaults(named);
-            drop_ill_typed_defaults(record);
-        });
-
+        let schema =
+            decode_schema(theirs).map_err(|reason| format!("handshake failed: {reason}"))?;
         check_compatible(&self.schema, &schema)
             .map_err(|conflict| format!("incompatible message types: {conflict}"))?;
         Ok((schema != self.schema).then(|| Translator {
@@ -91,6 +76,29 @@ impl MessageSchema {
             theirs: schema,
         }))
     }
+}
+
+/// Decodes a [`Description`] into a schema with its defaults.
+fn decode_schema(bytes: &[u8]) -> Result<Schema, String> {
+    let Description {
+        mut schema,
+        defaults,
+    } = decode(bytes).ok_or("a message schema is malformed or nested too deeply")?;
+
+    let mut defaults = defaults.into_iter();
+    for_each_record(&mut schema, &mut |record| {
+        let Schema::Record(fields, _) = &*record else {
+            return;
+        };
+        let named = fields
+            .iter()
+            .zip(&mut defaults)
+            .filter_map(|((name, _), value)| Some((name.clone(), value?)));
+        let named = named.collect();
+        record.set_defaults(named);
+        drop_ill_typed_defaults(record);
+    });
+    Ok(schema)
 }
 
 /// Removes each default of `record` that its field cannot hold. All variants of a union get the
@@ -137,15 +145,18 @@ pub(super) struct Translator {
 }
 
 impl Translator {
-    /// Re-encodes a message for the peer. Fields that the peer lacks are left out, and fields that only the peer has
-    /// get its defaults.
+    /// Re-encodes a message for the peer. Fields that the peer lacks are left out if they have their defaults, and
+    /// fields that only the peer has get its defaults.
     ///
     /// `Err` says why the peer's type cannot hold the message, or that the result would exceed `limit` bytes.
     pub(super) fn translate(&self, message: &[u8], limit: usize) -> Result<Vec<u8>, String> {
         let value = decode_dynamic(&self.ours, message)
             .ok_or("the message does not match its own schema")?;
-        let value = projection::project(&self.ours, &self.theirs, &value)
-            .ok_or("two arguments of a function become equal without their new fields")?;
+        self.translate_value(&value, limit)
+    }
+
+    fn translate_value(&self, value: &Value, limit: usize) -> Result<Vec<u8>, String> {
+        let value = projection::project(&self.ours, &self.theirs, value)?;
         resolve_bounded(&self.theirs, &value, limit).map_err(|mismatch| mismatch.to_string())
     }
 }
@@ -159,7 +170,7 @@ mod tests {
         let fields = fields
             .iter()
             .map(|(name, schema)| ((*name).to_owned(), schema.clone()));
-        Schema::record(fields.collect()).with_defaults(&[("hops", Value::Int(7))])
+        Schema::record(fields.collect()).with_defaults(&[("hops", Value::Int(1))])
     }
 
     fn ints(names: &[&str]) -> Schema {
@@ -221,12 +232,24 @@ mod tests {
         let list = |names| Value::Seq([value("", names)].into_iter().collect());
         assert_eq!(
             send(&old, &new, &list(&["x"])).unwrap(),
-            "<<[hops |-> 7, x |-> 1]>>"
+            "<<[hops |-> 1, x |-> 1]>>"
         );
         assert_eq!(
             send(&new, &old, &list(&["hops", "x"])).unwrap(),
             "<<[x |-> 1]>>"
         );
+    }
+
+    #[test]
+    fn a_field_that_differs_from_its_default_is_never_left_out() {
+        let old = ints(&["x"]);
+        let new = ints(&["hops", "x"]).with_defaults(&[("hops", Value::Int(0))]);
+        let message = value("", &["hops", "x"]);
+        assert_eq!(send(&new, &old, &message), None);
+
+        let [old, new] = [old, new].map(|element| Schema::Set(Box::new(element)));
+        let set = Value::Set([message].into_iter().collect());
+        assert_eq!(send(&new, &old, &set), None);
     }
 
     #[test]
@@ -243,7 +266,7 @@ mod tests {
         );
         assert_eq!(
             send(&old, &new, &value("a", &["x"])).unwrap(),
-            r#"[hops |-> 7, type |-> "a", x |-> 1]"#
+            r#"[hops |-> 1, type |-> "a", x |-> 1]"#
         );
         assert_eq!(
             send(&old, &new, &value("b", &["x"])).unwrap(),

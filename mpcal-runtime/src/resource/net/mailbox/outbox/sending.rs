@@ -244,7 +244,7 @@ impl Outbox {
         let fate = if self.delivery.is_reliable() {
             "wait"
         } else {
-            "of a new kind are dropped"
+            "that its type cannot hold are dropped"
         };
         log_warning(&format!(
             "messages to mailbox {name} {fate} until its node runs this version of the model: {reason}"

@@ -5,22 +5,22 @@ use mpcal_schema::{Type, are_paired};
 use crate::value::{Function, Schema, Value};
 use crate::wal::resolve::{entries, field, fits_exactly};
 
-/// Removes the record fields that `reader` lacks from `value`, whose type is `writer`. Returns `None` if two arguments
-/// of a function become equal.
+/// Removes the record fields that `reader` lacks from `value`, whose type is `writer`. Fails if that would lose data:
+/// if such a field differs from its default, or if two arguments of a function become equal.
 ///
 /// A part that has no counterpart in `reader` stays as it is, for the resolver to reject.
-pub(super) fn project(writer: &Schema, reader: &Schema, value: &Value) -> Option<Value> {
+pub(super) fn project(writer: &Schema, reader: &Schema, value: &Value) -> Result<Value, String> {
     if !matches!(value, Value::Set(_) | Value::Seq(_) | Value::Function(_)) || writer == reader {
-        return Some(value.clone());
+        return Ok(value.clone());
     }
     let Some((from, to)) = counterparts(writer, reader, value) else {
-        return Some(value.clone());
+        return Ok(value.clone());
     };
     if let (Schema::Set(from), Schema::Set(to), Value::Set(set)) = (from, to, value) {
         return set
             .iter()
             .map(|element| project(from, to, element))
-            .collect::<Option<_>>()
+            .collect::<Result<_, _>>()
             .map(Value::Set);
     }
 
@@ -30,6 +30,7 @@ pub(super) fn project(writer: &Schema, reader: &Schema, value: &Value) -> Option
         let entry = match (entry_type(from, &key), entry_type(to, &key)) {
             (Some(from), Some(to)) => project(from, to, entry)?,
             (Some(_), None) if matches!((from, to), (Schema::Record(..), Schema::Record(..))) => {
+                check_default(from, &key, entry)?;
                 continue;
             }
             _ => entry.clone(),
@@ -41,7 +42,21 @@ pub(super) fn project(writer: &Schema, reader: &Schema, value: &Value) -> Option
         function.insert(key, entry);
         count += 1;
     }
-    (function.len() == count).then(|| Value::function(function))
+    if function.len() != count {
+        return Err("two arguments of a function become equal without their new fields".to_owned());
+    }
+    Ok(Value::function(function))
+}
+
+/// Fails unless `value` is the default that `record` has for the field `key`.
+fn check_default(record: &Schema, key: &Value, value: &Value) -> Result<(), String> {
+    match key {
+        Value::Str(name) if record.default_of(name.as_str()) != Some(value) => Err(format!(
+            "the field `{}` differs from its default, and the receiver's type lacks it",
+            name.as_str()
+        )),
+        _ => Ok(()),
+    }
 }
 
 /// Returns the alternative of `writer` that holds `value`, and the corresponding alternative of `reader`. Returns
