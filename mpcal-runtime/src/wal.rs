@@ -72,7 +72,9 @@ use self::files::LogFiles;
 use self::log_file::{LogFile, Observer};
 use self::read::LogContents;
 use self::schema::Migrations;
-pub(crate) use self::schema::{Converter, Layout, PAYLOAD, ResourceTypes, resolve};
+pub(crate) use self::schema::{
+    Converter, Layout, Outline, PAYLOAD, Records, ResourceTypes, resolve,
+};
 use self::scrub::Scrubbing;
 use self::watermark::WatermarkFile;
 pub(crate) use self::writer::DeferredNotify;

@@ -112,7 +112,8 @@ impl NodeCore {
             link_settings.synchronous();
         }
         if delivery == Delivery::Durable {
-            link_settings.durable(&self.wal()?, &self.stored_name(variable, None)?);
+            let name = self.stored_name(variable, None)?;
+            link_settings.durable(&self.wal_for(&name)?, &name);
         }
         if let Some(directory) = self.directory(delivery) {
             link_settings.transient_peers(fixed.keys().cloned().collect());

@@ -67,6 +67,8 @@ pub(super) struct Plan {
     pub(super) choices: Choices,
     /// The opaque sets of the model and of its embedded models.
     pub(super) opaque_sets: Vec<SetDescription>,
+    /// The records that the model builds, if one of its variables has a dynamic part.
+    pub(super) records: Option<std::sync::Arc<crate::wal::Records>>,
 }
 
 pub(super) struct PlannedProcess {

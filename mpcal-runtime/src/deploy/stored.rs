@@ -59,6 +59,15 @@ impl Plan {
 }
 
 impl NodeCore {
+    /// Returns the log, in which to open the model's durable state `name`.
+    pub(super) fn wal_for(&self, name: &str) -> Result<crate::wal::Wal> {
+        let wal = self.wal()?;
+        if let Some(records) = &self.plan.records {
+            wal.declare_records(name, records.clone());
+        }
+        Ok(wal)
+    }
+
     /// Returns the name under which the log stores `pattern` at `index`. Fails if other state has that name.
     pub(super) fn stored_name(&self, pattern: &str, index: Option<&Value>) -> Result<String> {
         let name = fill(self.plan.stored_pattern(pattern), index);

@@ -233,6 +233,13 @@ impl<'a> NodeWiring<'a> {
         self.macro_variables::<M, _>(|| M::new(constants))
     }
 
+    /// Declares the field names of all records that the model builds.
+    pub fn records(&mut self, records: &[&[&str]]) {
+        if let Mode::Survey(plan) = &mut self.mode {
+            plan.records = Some(Arc::new(crate::wal::Records::new(records)));
+        }
+    }
+
     pub(super) fn new(mode: Mode<'a>, bindings: &'a Bindings) -> Self {
         Self {
             mode,
@@ -338,7 +345,7 @@ impl<'a> ProcessWiring<'_, 'a> {
     /// Runs an archetype whose label and local variables survive a crash.
     pub fn spawn_durable<A: Archetype>(mut self, archetype: A) -> Result<()> {
         if let Some((core, name)) = self.storage(format!("{}(_)", archetype.name()))? {
-            self.drive(Stepper::durable(archetype, &core.wal()?, &name)?);
+            self.drive(Stepper::durable(archetype, &core.wal_for(&name)?, &name)?);
         }
         Ok(())
     }

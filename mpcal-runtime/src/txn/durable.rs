@@ -153,7 +153,12 @@ impl<C: DurableCell> DurableHandle<C> {
     ) -> io::Result<Self> {
         let schema = C::State::schema();
         let has_schema = schema.is_some();
-        let types = wal.types(name, vec![schema]);
+        let mut types = wal.types(name, vec![schema]);
+        // Only a type with a hand-written part lacks excerpts. The constant keeps the tracer out of generated programs.
+        if !C::State::HAS_EXCERPTS {
+            types = types.with_outline(crate::wal::Outline::of::<C::State>);
+        }
+
         let make = |content: Option<&mut ResourceContent>, converter: Option<&Converter<'_>>| {
             let is_stored = content.is_some();
             let mut state = types.revised(|| match (content, converter) {

@@ -80,6 +80,16 @@ impl Wal {
         self.0.migrations.types(name, schemas)
     }
 
+    /// Declares the `records` that a dynamic part of the resource `name` may hold. Call it before that is opened.
+    pub(crate) fn declare_records(&self, name: &str, records: Arc<super::Records>) {
+        self.0.migrations.declare_records(name, records);
+    }
+
+    /// Returns the number of registered migrations.
+    pub(crate) fn migration_count(&self) -> usize {
+        self.0.migrations.count()
+    }
+
     /// Returns a description of the types of a replicated value that an older release stored without type information.
     ///
     /// The first call derives the description from `types` and logs it under `name`. Later calls return the logged

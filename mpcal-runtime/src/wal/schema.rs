@@ -9,6 +9,8 @@
 //! against the reader's schema by name, as Apache Avro does.
 
 mod layout;
+mod outline;
+mod records;
 mod replay;
 pub(crate) mod resolve;
 mod revising;
@@ -21,10 +23,12 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::layout::Layout;
+pub(crate) use self::outline::Outline;
+pub(crate) use self::records::Records;
 pub(super) use self::replay::replay;
 use super::content::ResourceContent;
 use super::format2::{as_in_format_2, has_dynamic_part};
-use crate::base::encoding::{decode, decode_dynamic, encode, stored};
+use crate::base::encoding::{decode, decode_dynamic, decode_prefix, encode, stored};
 use crate::base::shard_name;
 use crate::value::opaque::revision;
 use crate::value::{Data, Schema, Value};
@@ -41,14 +45,15 @@ pub(crate) const KEY: usize = 1;
 /// stored no type information.
 pub(super) const FORMAT_2: &[u8] = &[];
 
-/// The stored description of a resource's types. Its encoding is part of the log format.
+/// The stored description of a resource's types. Its encoding is part of the log format. If the payload has no schema,
+/// its [`Outline`] may follow. If it has a dynamic part, the model's [`Records`] may follow.
 #[derive(Clone, Serialize, Deserialize)]
 struct Descriptor {
     /// The version of the newest migration in the program that wrote the stored values, or 0 if that program registered
     /// no migrations. Only later migrations still need to be applied to the values.
     version: u32,
     /// The schemas of the types that the resource stores, indexed by `PAYLOAD` and `KEY`. An item is `None` if its type
-    /// has no schema. Such a type is assumed never to change.
+    /// has no schema.
     schemas: Vec<Option<Schema>>,
 }
 
@@ -58,18 +63,15 @@ struct Descriptor {
 /// This is needed after `WalConfig::migrate` has re-encoded the stored values, because the old schemas do not describe
 /// the new bytes.
 pub(super) fn without_schemas(descriptor: &[u8]) -> Option<Arc<[u8]>> {
-    let mut descriptor =
-        decode::<Descriptor>(descriptor).filter(|descriptor| descriptor.version > 0)?;
+    let (mut descriptor, _) = decode_prefix::<Descriptor>(descriptor)?;
     descriptor.schemas.fill(None);
-    Some(encode(&descriptor).into())
+    (descriptor.version > 0).then(|| encode(&descriptor).into())
 }
 
 /// Returns the schema of the payload in a stored descriptor.
 pub(super) fn payload_schema(descriptor: &[u8]) -> Option<Schema> {
-    decode::<Descriptor>(descriptor)?
-        .schemas
-        .get_mut(PAYLOAD)?
-        .take()
+    let (mut descriptor, _) = decode_prefix::<Descriptor>(descriptor)?;
+    descriptor.schemas.get_mut(PAYLOAD)?.take()
 }
 
 /// Replays a stored variable that was written with `schema`.
@@ -96,9 +98,14 @@ struct MigrationStep {
     run: Box<dyn Fn(Value) -> Result<Value, String> + Send + Sync>,
 }
 
-/// The migrations that were registered with a log, by resource name and in order of version.
+/// The migrations that were registered with a log, and the facts that tell whether one is missing.
 #[derive(Default)]
-pub(super) struct Migrations(Mutex<BTreeMap<String, Vec<Arc<MigrationStep>>>>);
+pub(super) struct Migrations {
+    /// The migrations of each resource, in order of version.
+    steps: Mutex<BTreeMap<String, Vec<Arc<MigrationStep>>>>,
+    /// The records of the model to which each resource belongs.
+    records: Mutex<BTreeMap<String, Arc<Records>>>,
+}
 
 impl Migrations {
     /// Registers a migration; see [`Wal::migrate`](super::Wal::migrate).
@@ -108,7 +115,7 @@ impl Migrations {
         version: u32,
         migration: impl Fn(Old) -> Result<New, String> + Send + Sync + 'static,
     ) -> io::Result<()> {
-        let mut all = self.0.lock();
+        let mut all = self.steps.lock();
         let steps = all.entry(name.to_owned()).or_default();
         let last = steps.last().map_or(0, |step| step.version);
         if version.checked_sub(1) != Some(last) {
@@ -138,11 +145,28 @@ impl Migrations {
     /// the resource's current types, with the migrations that are registered for the resource.
     pub(super) fn types(&self, name: &str, schemas: Vec<Option<Schema>>) -> ResourceTypes {
         // The migrations of shard 0 apply to all shards.
-        let all = self.0.lock();
+        let all = self.steps.lock();
         let steps = all
             .get(name)
             .or_else(|| all.get(shard_name::unqualify(name)?));
-        ResourceTypes::with_steps(name, schemas, steps.cloned().unwrap_or_default())
+        let mut types =
+            ResourceTypes::with_steps(name, schemas, steps.cloned().unwrap_or_default());
+
+        let records = self.records.lock().get(name).cloned();
+        if let Some(records) = records.filter(|_| types.has_dynamic_part()) {
+            types.encoded = encode(&(&types.current, &*records)).into();
+            types.records = Some(records);
+        }
+        types
+    }
+
+    pub(super) fn declare_records(&self, name: &str, records: Arc<Records>) {
+        self.records.lock().insert(name.to_owned(), records);
+    }
+
+    /// Returns the number of migrations of all resources.
+    pub(super) fn count(&self) -> usize {
+        self.steps.lock().values().map(Vec::len).sum()
     }
 }
 
@@ -154,6 +178,10 @@ pub(crate) struct ResourceTypes {
     current: Descriptor,
     encoded: Arc<[u8]>,
     steps: Vec<Arc<MigrationStep>>,
+    /// The outline of a payload that has no schema.
+    outline: Option<Outline>,
+    /// The records of the model, if the payload has a dynamic part.
+    records: Option<Arc<Records>>,
 }
 
 impl ResourceTypes {
@@ -177,7 +205,50 @@ impl ResourceTypes {
             encoded: encode(&current).into(),
             current,
             steps,
+            outline: None,
+            records: None,
         }
+    }
+
+    /// Adds the outline of the payload, unless that has a schema.
+    pub(crate) fn with_outline(mut self, outline: impl FnOnce() -> Outline) -> Self {
+        if self.current.schemas[PAYLOAD].is_none() {
+            let outline = outline();
+            self.encoded = encode(&(&self.current, &outline)).into();
+            self.outline = Some(outline);
+        }
+        self
+    }
+
+    /// Decodes a stored descriptor. Fails if its outline shows that the payload's type would misread the stored values.
+    fn read_descriptor(&self, bytes: &[u8]) -> io::Result<Descriptor> {
+        let (stored, outline) = decode_prefix::<Descriptor>(bytes)
+            .ok_or_else(|| self.refusal("its schema cannot be read"))?;
+
+        let outline =
+            decode::<Outline>(outline).filter(|_| matches!(stored.schemas.first(), Some(None)));
+        let outlines = self.outline.as_ref().zip(outline);
+        match outlines.and_then(|(current, stored)| current.conflict(&stored)) {
+            Some(conflict) if stored.version == self.current.version => Err(self.refusal(&format!(
+                "its hand-written type has changed: {conflict}\n  help: raise `WalConfig::schema` and convert the bytes \
+                 in `WalConfig::migrate`, or run the previous program; the stored value is unchanged"
+            ))),
+            Some(_) | None => Ok(stored),
+        }
+    }
+
+    /// Returns the records that the writer of the `stored` descriptor has built and this program does not, unless a
+    /// migration is about to run.
+    fn outdated_records(&self, stored: &[u8]) -> Option<Records> {
+        let mut current = Records::clone(self.records.as_deref()?);
+        current.add_all(self.current.schemas[PAYLOAD].as_ref()?);
+
+        let (stored, records) = decode_prefix::<Descriptor>(stored)?;
+        let mut written = decode::<Records>(records).unwrap_or_default();
+        written.add_all(stored.schemas.get(PAYLOAD)?.as_ref()?);
+
+        let outdated = written.without(&current);
+        (stored.version == self.current.version && !outdated.is_empty()).then_some(outdated)
     }
 
     /// Returns the encoded description of the resource's current types. The log stores it with the resource's values,
@@ -197,12 +268,11 @@ impl ResourceTypes {
     /// `stored` is the encoded type descriptor that the log holds for those values, if it holds one.
     pub(crate) fn converter(&self, stored: Option<&[u8]>) -> io::Result<Option<Converter<'_>>> {
         let is_format_2 = stored == Some(FORMAT_2);
+        let outdated = stored.and_then(|stored| self.outdated_records(stored));
         let stored = match stored {
             Some(stored) if *stored == *self.encoded => return Ok(None),
             Some(FORMAT_2) | None => self.assumed(is_format_2),
-            Some(stored) => {
-                decode(stored).ok_or_else(|| self.refusal("its schema cannot be read"))?
-            }
+            Some(stored) => self.read_descriptor(stored)?,
         };
         if stored.version > self.current.version {
             return Err(self.refusal(&format!(
@@ -228,7 +298,9 @@ impl ResourceTypes {
             && stored.schemas[PAYLOAD]
                 .as_ref()
                 .is_some_and(has_dynamic_part);
-        Ok((!is_current || may_be_dynamic).then_some(Converter {
+        let is_needed = !is_current || may_be_dynamic || outdated.is_some();
+        Ok(is_needed.then_some(Converter {
+            outdated,
             types: self,
             stored,
             may_be_dynamic,
@@ -287,6 +359,8 @@ impl ResourceTypes {
 pub(crate) struct Converter<'t> {
     types: &'t ResourceTypes,
     stored: Descriptor,
+    /// The records that a dynamic part must not hold.
+    outdated: Option<Records>,
     /// `true` if the variable's stored bytes may encode a dynamically typed `Value` instead of the variable's own type.
     /// The old release that wrote log format 2 stored recursive types as `Value`s.
     may_be_dynamic: bool,
@@ -335,7 +409,24 @@ impl Converter<'_> {
     fn data<T: Data>(&self, stored: Option<Value>, initial: &Value) -> io::Result<T> {
         let value = self.migrated(stored.ok_or_else(|| self.corrupt(PAYLOAD))?)?;
         let schema = self.types.current.schemas[PAYLOAD].as_ref();
-        typed(schema, &value, Some(initial)).map_err(|problem| self.refusal(PAYLOAD, &problem))
+        let converted: T = typed(schema, &value, Some(initial))
+            .map_err(|problem| self.refusal(PAYLOAD, &problem))?;
+        self.check_records(&|| Some(converted.to_value()))?;
+        Ok(converted)
+    }
+
+    /// Fails if the `converted` payload still holds an outdated record.
+    fn check_records(&self, converted: &dyn Fn() -> Option<Value>) -> io::Result<()> {
+        let outdated = self.outdated.as_ref();
+        let Some(fields) = outdated.and_then(|records| records.find_in(&converted()?)) else {
+            return Ok(());
+        };
+
+        let problem = format!(
+            "a part of the dynamic type `Value` holds a record with the fields `{}`, which the model no longer builds",
+            fields.join("`, `")
+        );
+        Err(self.refusal(PAYLOAD, &problem))
     }
 
     /// Upgrades one stored payload to the type that the running program uses, and returns its new encoding. A payload
@@ -376,8 +467,10 @@ impl Converter<'_> {
         }
         let schema = self.types.current.schemas[index].as_ref();
         let schema = schema.ok_or_else(|| self.unsupported(index, "the new type has no schema"))?;
-        resolve::resolve(schema, &value, initial)
-            .map_err(|mismatch| self.refusal(index, &mismatch.to_string()))
+        let bytes = resolve::resolve(schema, &value, initial)
+            .map_err(|mismatch| self.refusal(index, &mismatch.to_string()))?;
+        self.check_records(&|| stored::decode_dynamic(schema, &bytes))?;
+        Ok(bytes)
     }
 
     /// Runs the pending migrations on a stored `value`, in order. A migration is pending if its version is higher than

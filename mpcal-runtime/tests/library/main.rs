@@ -15,6 +15,7 @@ mod batches;
 mod conformance;
 mod crdts;
 mod durable_cell;
+mod hand_written_types;
 mod large_values;
 mod log_format;
 mod opacity;

@@ -13,6 +13,8 @@ mod constants;
 mod custom_inboxes;
 mod initial;
 mod links;
+mod logs;
+mod records;
 mod requests;
 pub(super) mod summary;
 
@@ -211,6 +213,7 @@ impl Emitter<'_> {
             .map(|instance| self.wire(instance, &instances))
             .collect();
         let (initial, wire) = self.with_initial_values(&mut types, &instances, &wires);
+        let records = self.record_list();
         let model = &*self.model.name;
         let constants = self.constant_sources(initial::may_run_macros(&instances));
         let ProductionMethods {
@@ -235,6 +238,7 @@ impl Emitter<'_> {
                     constants: &::std::sync::Arc<Constants>,
                     node: &mut rt::wiring::NodeWiring<'_>,
                 ) -> rt::deploy::Result<()> {
+                    #records
                     #wire
                 }
             }

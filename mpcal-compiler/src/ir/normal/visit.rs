@@ -4,7 +4,7 @@
 //! steps. For an [`End`] they are `each_expr` and `blocks`. All other traversals are built from these.
 
 use super::{Block, End, Normal, Section, Step};
-use crate::ir::resolved::{Argument, Expr, PathStep};
+use crate::ir::resolved::{Argument, Expr, Initial, Model, PathStep};
 
 impl Step {
     /// Calls `f` on each expression of this step, excluding the expressions of nested steps.
@@ -217,6 +217,29 @@ impl Block {
 }
 
 impl Normal {
+    /// Calls `f` on every expression in the code, the operators, the initial values and the arguments of `model`.
+    pub(crate) fn each_subexpression<'m>(&'m self, model: &'m Model, f: &mut dyn FnMut(&'m Expr)) {
+        let mut roots: Vec<&Expr> = model.operators.iter().map(|it| &it.body).collect();
+        for section in self.sections() {
+            section.block.each_expr(&mut |e| roots.push(e));
+        }
+        for step in self.mapping_macros.iter().flat_map(|body| body.steps()) {
+            step.each(&mut |step| step.each_expr(&mut |e| roots.push(e)));
+        }
+        for variable in &model.variables {
+            if let Initial::Value(e) | Initial::Element(e) = &variable.initial {
+                roots.push(e);
+            }
+        }
+        for argument in model.processes.iter().flat_map(|it| &it.arguments) {
+            if let Argument::Value(e) = argument {
+                roots.push(e);
+            }
+        }
+
+        roots.into_iter().for_each(|root| root.each(f));
+    }
+
     /// Returns the critical sections of all archetypes, followed by those of all procedures.
     pub(crate) fn sections(&self) -> impl Iterator<Item = &Section> {
         let bodies = self.archetypes.iter().chain(&self.procedures);

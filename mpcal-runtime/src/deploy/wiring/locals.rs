@@ -78,7 +78,7 @@ impl<A: Archetype> DurableLocals<A> {
             process.storage(format!("{}(_).{name}", self.archetype.name()))?
         {
             let value = of(self.archetype.state_mut());
-            let stored = Durable::new(&core.wal()?, &stored_name, value.clone())?;
+            let stored = Durable::new(&core.wal_for(&stored_name)?, &stored_name, value.clone())?;
             *value = stored.load();
             self.archetype.on_recovery()?;
             core.provide(process.position, name, Variable::of_durable(&stored));

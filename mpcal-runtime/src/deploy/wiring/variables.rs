@@ -135,8 +135,8 @@ impl<T: Data> Store for Durable<T> {
         index: Option<&Value>,
         initial: &Shared<T>,
     ) -> Result<Self> {
-        let wal = core.wal()?;
         let name = &core.stored_name(&pattern(name, index), index)?;
+        let wal = core.wal_for(name)?;
         // Starting from the initial value would silently drop the stored one.
         let is_other_layout =
             |stored: &String| is_entry_of(stored, name) || is_entry_of(name, stored);

@@ -9,6 +9,7 @@ mod damage;
 mod damaged_files;
 mod diff;
 mod durable_replication;
+mod dynamic_records;
 mod editions;
 mod exits;
 mod frames;

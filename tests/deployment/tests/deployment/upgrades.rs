@@ -416,6 +416,26 @@ async fn other_models_constants_and_conflicting_types_are_refused() {
 }
 
 #[tokio::test]
+async fn nodes_that_would_misread_messages_without_a_schema_are_refused() {
+    let warnings = Warnings::capture();
+    let (socket, address) = listener().await;
+    let config = MailboxConfig::default();
+    let _receiver = Mailboxes::<i64, (u32, String)>::builder(&config)
+        .listener(socket)
+        .local([1])
+        .open()
+        .unwrap();
+    let mut sender = Mailboxes::<i64, (i32, String)>::builder(&config)
+        .peers(&book([1], address))
+        .open()
+        .unwrap();
+
+    let step = commit(|section| sender.write(section, &1, (5, String::new())));
+    step.await.unwrap();
+    warnings.expect(2, "have no schema").await;
+}
+
+#[tokio::test]
 async fn it_suffices_that_the_new_version_lists_the_old_hash() {
     let old = old::Constants {}.identity();
     let new = new::Constants {}.identity();

@@ -187,6 +187,7 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
     /// Panics if called outside a tokio runtime.
     pub fn open(mut self) -> io::Result<Mailboxes<K, M>> {
         self.settings.has_bulk = self.is_bulk.is_some();
+        self.settings.trace_messages(crate::wal::Outline::of::<M>);
         Ok(Mailboxes::of(self.settings.open()?, self.is_bulk))
     }
 }

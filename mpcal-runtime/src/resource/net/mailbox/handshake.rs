@@ -279,7 +279,7 @@ impl<'c> Handshake<'c> {
 
     /// Exchanges message schemas if their fingerprints differ, and refuses the peer if the schemas conflict.
     ///
-    /// Returns `None` if messages need no translation. A type without a schema is assumed to equal the peer's.
+    /// Returns `None` if messages need no translation. A type without a schema is never translated.
     pub(super) async fn resolve_schemas(&mut self) -> io::Result<Option<Translator>> {
         let theirs = self
             .received_info

@@ -252,6 +252,7 @@ mod tests {
             wal,
             name: "net".to_owned(),
             process: None,
+            outline: None,
         })
         .unwrap();
         let admit = |epoch, process| {

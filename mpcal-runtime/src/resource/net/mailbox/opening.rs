@@ -96,7 +96,16 @@ impl MailboxSettings {
             wal: wal.clone(),
             name: name.to_owned(),
             process: None,
+            outline: None,
         });
+    }
+
+    /// Makes the log and the handshake compare the `outline` of the message type, if that has no schema.
+    pub(super) fn trace_messages(&mut self, outline: fn() -> crate::wal::Outline) {
+        self.upgrades.outline = Some(outline);
+        if let Some(log) = &mut self.log {
+            log.outline = Some(outline);
+        }
     }
 
     /// Makes a step commit only once its message is in the receiver's inbox.
@@ -183,6 +192,7 @@ impl MailboxSettings {
             wal: log.wal.clone(),
             name: log.name.clone(),
             process: process.clone(),
+            outline: log.outline,
         };
         Self {
             local: self.local.clone(),

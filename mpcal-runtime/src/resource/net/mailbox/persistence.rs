@@ -25,7 +25,7 @@ use bytes::Bytes;
 use super::types::MailboxTypes;
 use crate::value::opaque::renaming;
 use crate::wal::{
-    ChangeEmitter, Converter, Entry, LoggedResource, ResourceContent, ResourceTypes, Wal,
+    ChangeEmitter, Converter, Entry, LoggedResource, Outline, ResourceContent, ResourceTypes, Wal,
     name_in_use,
 };
 
@@ -46,6 +46,8 @@ pub(super) struct MailboxWal {
     pub(super) name: String,
     /// The id of the process whose own outboxes these are, or `None` for the mailboxes of the node.
     pub(super) process: Option<String>,
+    /// The function that traces the type of the messages, if that may be hand-written.
+    pub(super) outline: Option<fn() -> Outline>,
 }
 
 impl MailboxWal {
@@ -79,7 +81,11 @@ impl MailboxWal {
         make: impl FnOnce(MailboxStore, RecoveredMailbox) -> io::Result<R>,
     ) -> io::Result<Arc<R>> {
         let name: Arc<str> = format!("{} {suffix}", self.prefix()).into();
-        let types = self.wal.types(&self.name, vec![(mailbox_types.schema)()]);
+        let mut types = self.wal.types(&self.name, vec![(mailbox_types.schema)()]);
+        if let Some(outline) = self.outline {
+            types = types.with_outline(outline);
+        }
+
         let (resource, is_new) = self.wal.claim_typed(&name, &types, |content, converter| {
             let recovered = match content.as_deref() {
                 Some(content) => {

@@ -14,6 +14,7 @@ use super::wire::{self, PeerInfo, decode, encode};
 use crate::base::encoding::{decode_prefix, encode_into};
 use crate::host::Gate;
 use crate::resource::net::wire5::is_wire_5_allowed;
+use crate::wal::Outline;
 
 /// The entry of [`MailboxConfig::compatible`] that stands for nodes of wire version 5. `MailboxConfig` cannot gain a
 /// field, because programs construct it with struct literals.
@@ -43,10 +44,12 @@ pub(super) struct UpgradeOptions {
     pub(super) model_name: Option<String>,
     pub(super) accepts_other_versions: bool,
     pub(super) gate: Option<Arc<dyn Gate>>,
+    /// The function that traces the type of the messages, if that may be hand-written.
+    pub(super) outline: Option<fn() -> Outline>,
 }
 
-/// The part of a node's description that follows its [`PeerInfo`] since wire version 6. [`PeerInfo::process`] and
-/// the node's credentials may follow it, and receivers ignore any further bytes.
+/// The part of a node's description that follows its [`PeerInfo`] since wire version 6. [`PeerInfo::process`],
+/// the node's credentials and the outline may follow it, and receivers ignore any further bytes.
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct VersionInfo {
     /// The fingerprint of the message schema, or `None` if the message type has no schema.
@@ -62,6 +65,9 @@ pub(super) struct VersionInfo {
     /// The peer's [credentials](Gate::credentials).
     #[serde(skip)]
     pub(super) credentials: Option<Vec<u8>>,
+    /// The outline of a message type that has no schema.
+    #[serde(skip)]
+    outline: Option<Outline>,
 }
 
 /// This node's side of version negotiation.
@@ -101,6 +107,10 @@ impl Versions {
                     .collect(),
                 max_message: 0,
                 credentials: None,
+                outline: options
+                    .outline
+                    .filter(|_| schema.is_none())
+                    .map(|trace| trace()),
             },
             gate: options.gate,
             max_info: config
@@ -140,7 +150,14 @@ impl Versions {
 
         // A `max_frame` that was just large enough for release 0.1.4 must keep working.
         let credentials = self.gate.as_ref().map(|gate| gate.credentials());
-        let extension = credentials.map(|credentials| encode(&(info.process, credentials)));
+        let extension = match &self.own.outline {
+            Some(outline) => Some(encode(&(
+                info.process,
+                credentials.unwrap_or_default(),
+                outline,
+            ))),
+            None => credentials.map(|credentials| encode(&(info.process, credentials))),
+        };
         match extension.filter(|extension| bytes.len() + extension.len() <= self.max_info) {
             Some(extension) => bytes.extend(extension),
             None if info.process.is_some() => encode_into(&mut bytes, &info.process),
@@ -171,7 +188,13 @@ impl Versions {
             decode_prefix::<(PeerInfo, VersionInfo)>(bytes).ok_or(malformed)?;
         if let Some((process, rest)) = decode_prefix::<Option<u64>>(rest) {
             info.process = process;
-            versions.credentials = decode_prefix(rest).map(|(credentials, _)| credentials);
+            if let Some((credentials, rest)) = decode_prefix::<Vec<u8>>(rest) {
+                versions.outline = decode_prefix(rest).map(|(outline, _)| outline);
+
+                // A node without a gate writes empty credentials only to reach the place of its outline.
+                let is_padding = credentials.is_empty() && versions.outline.is_some();
+                versions.credentials = (!is_padding).then_some(credentials);
+            }
         }
 
         // An index that this node's type lacks keeps its position in the list, as an overlong varint that equals none.
@@ -192,6 +215,14 @@ impl Versions {
         let ours = config.model;
         let theirs = info.model;
         let own = &self.own;
+        if let (Some(ours), Some(theirs)) = (&own.outline, &peer.outline)
+            && let Some(conflict) = ours.conflict(theirs)
+        {
+            return Err(format!(
+                "the nodes' message types differ, and have no schema: stop all nodes for this upgrade ({conflict})"
+            ));
+        }
+
         if theirs.model != ours.model {
             if own.compatible.contains(&theirs.model) || peer.compatible.contains(&ours.model) {
                 return Ok(());
