@@ -3,7 +3,8 @@
 //!
 //! `interface` lists the values that each version sends and stores, `resolution` compares their layouts by the rules of
 //! `mpcal-schema`, and `findings` explains each difference. `reassignments` finds the generated names that change their
-//! meaning. Only types and names are compared, never behaviour.
+//! meaning. `dynamic_parts` covers the values that have no layout. The only behaviour that is compared is that of the
+//! `readers` of a replicated log.
 //!
 //! # Examples
 //!
@@ -24,11 +25,13 @@
 //! assert_eq!(comparison.findings[0].path, "log{_}.retries");
 //! ```
 
+mod dynamic_parts;
 mod findings;
 mod interface;
 mod matching;
 mod opaque_sets;
 mod processes;
+mod readers;
 mod reassignments;
 mod resolution;
 
@@ -87,7 +90,7 @@ pub struct Subject {
     pub name: String,
     /// `true` if the model declares that use, and `false` if the comparison assumes it.
     pub is_declared: bool,
-    /// `true` if a part has the dynamic type `Value` in either version. Edits within that part are not detected.
+    /// `true` if a part has the dynamic type `Value` in either version. That part is never converted.
     pub has_dynamic_part: bool,
 }
 
@@ -182,13 +185,14 @@ fn compare_types(
         Layouts::new(old_sources, old_typed),
         Layouts::new(new_sources, new_typed),
     ];
-    let before = items(old_typed, &layouts[0], scope);
-    let after = items(new_typed, &layouts[1], scope);
+    let before = items(old_sources, old_typed, &layouts[0], scope);
+    let after = items(new_sources, new_typed, &layouts[1], scope);
     let knows_storage = declares_storage(&old_typed.model) && declares_storage(&new_typed.model);
     let mut comparison = Comparison {
         knows_storage,
         ..Comparison::default()
     };
+    let constructors = dynamic_parts::Constructors::compare(old_typed, new_typed);
     let pairs = pairs(&before, &after);
     let added: Vec<_> = pairs
         .iter()
@@ -220,7 +224,12 @@ fn compare_types(
             comparison.subjects.push(subject);
         }
         let found = match (old, new) {
-            (Some(old), Some(new)) => findings::of_pair(old, new),
+            (Some(old), Some(new)) => {
+                let mut found = findings::of_pair(old, new);
+                found.extend(readers::finding((old, old_typed), (new, new_typed)));
+                found.extend(constructors.finding(old, new));
+                found
+            }
             (Some(old), None) => vec![findings::of_removed(old, &added, &new_typed.model)],
             (None, new) => new.into_iter().map(findings::of_added).collect(),
         };

@@ -28,6 +28,7 @@ pub(crate) mod monomorphize;
 pub(crate) mod normalize;
 pub(crate) mod operator_reads;
 pub(crate) mod plan;
+pub(crate) mod readers;
 pub mod recorded;
 pub(crate) mod specialize;
 pub(crate) mod strictness;

@@ -20,6 +20,8 @@ mod readable_rust;
 mod tested_filters;
 #[path = "compilation/translations.rs"]
 mod translations;
+#[path = "compilation/upgrades.rs"]
+mod upgrades;
 
 use expect_test::{Expect, expect};
 use mpcal_compiler::names::Meaning;

@@ -2,11 +2,12 @@
 //!
 //! A critical section touches only its node's write-ahead log: an append goes to a transactional outbox, and a read
 //! advances a durable position. Once those changes are on disk, the [`relay`] passes them to a Raft group, whose state
-//! machine is the [`backlog`].
+//! machine is the [`backlog`]. Its [`agreement`] keeps the replicas from applying an [`entry`] differently.
 
+mod agreement;
 mod backlog;
+mod entry;
 mod relay;
-mod releases;
 mod replacement;
 mod seed;
 
@@ -17,13 +18,15 @@ use mpcal_runtime::deploy::{BoxError, LibraryResource, ResourceContext};
 use mpcal_runtime::resource::{Durable, DurableLog, Input, Output, input, output};
 use mpcal_runtime::value::{Data, Value};
 use mpcal_runtime::{Abort, Durability, Error, MappingMacro, Section, StepResult};
+use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use self::backlog::Cursor;
+use self::entry::EntryTypes;
 use self::relay::{Acknowledgement, Relay};
 use self::replacement::ReplacementNotes;
 pub use self::seed::LogSeed;
-use crate::{Config, codec};
+use crate::{Config, Problem, ProblemKind, codec};
 
 /// The capacity of each queue between the critical sections and the relay.
 const QUEUE_CAPACITY: usize = 1024;
@@ -71,7 +74,19 @@ impl<R: Data, W: Data> LibraryResource for ReplicatedLog<R, W> {
         let (reads, flushed_reads) = output(QUEUE_CAPACITY);
         let (deliveries, entries) = input(QUEUE_CAPACITY);
         let (acknowledge, acknowledged) = watch::channel(Acknowledgement::default());
+
+        let obstacle = Arc::new(Mutex::new(None::<String>));
+        let reported = (name.clone(), obstacle.clone());
+        context.report_problems(move || {
+            let (name, obstacle) = &reported;
+            let problem = |message| Problem::new(ProblemKind::FailedReplica, name, message);
+            obstacle.lock().clone().map(problem).into_iter().collect()
+        });
+
         let relay = Relay {
+            reader: context.log_reader(),
+            types: EntryTypes::of::<R, W>(),
+            obstacle,
             notes: ReplacementNotes::open(&wal, &name)?,
             name,
             id: context.id().to_string(),

@@ -58,7 +58,7 @@ pub enum ProblemKind {
     UnreachablePeer,
     /// A replica cannot reach a majority of its group.
     LostQuorum,
-    /// A Raft replica has stopped with an error, and its node keeps running.
+    /// A Raft replica has stopped with an error, or a replica of a log does not read on. Its node keeps running.
     FailedReplica,
     /// The messages that wait for a peer have filled their queue.
     FullOutbox,

@@ -318,7 +318,7 @@ impl Verdict {
         if !dynamic.is_empty() {
             let names = dynamic.join(", ");
             all.push(format!(
-                "An edit within a part of the dynamic type `Value` is not detected, and gets no default: {names}."
+                "In a part of the dynamic type `Value`, only record and tuple literals are compared: {names}."
             ));
         }
         all

@@ -13,12 +13,16 @@ use crate::ir::standard::Delivery;
 /// The remedy for stored data that does not convert.
 const MIGRATE: &str = "convert the stored value with `Wal::migrate`";
 
+/// The remedy for the entries of a replicated log that the new version must not read.
+pub(super) const CATCH_UP: &str =
+    "stop the clients, let every replica read every entry, and then stop all nodes for the upgrade";
+
 /// The remedy for messages that do not convert.
 const STOP_ALL: &str = "stop all nodes for the upgrade";
 
 impl Finding {
     /// Creates a finding about the declaration of `item`.
-    fn new(item: &Item, version: Version, impact: Impact, message: String) -> Self {
+    pub(super) fn new(item: &Item, version: Version, impact: Impact, message: String) -> Self {
         let Item {
             area, name, span, ..
         } = item;
@@ -34,7 +38,7 @@ impl Finding {
         }
     }
 
-    fn help(self, help: impl Into<String>) -> Self {
+    pub(super) fn help(self, help: impl Into<String>) -> Self {
         Self {
             help: Some(help.into()),
             ..self
@@ -42,7 +46,7 @@ impl Finding {
     }
 
     /// Points the finding at `span` in `version`, if there is such a span.
-    fn at(self, version: Version, span: Option<Span>) -> Self {
+    pub(super) fn at(self, version: Version, span: Option<Span>) -> Self {
         let Some(span) = span else { return self };
         Self {
             version,
@@ -246,7 +250,9 @@ pub(super) fn of_removed(old: &Item, added: &[&Item], model: &Model) -> Finding 
 
 /// Explains the differences between the old and the new version of an item.
 pub(super) fn of_pair(old: &Item, new: &Item) -> Vec<Finding> {
-    let remedy = if old.area == Area::Wire {
+    let remedy = if old.log.is_some() {
+        CATCH_UP
+    } else if old.area == Area::Wire {
         STOP_ALL
     } else {
         MIGRATE
@@ -287,8 +293,8 @@ pub(super) fn of_pair(old: &Item, new: &Item) -> Vec<Finding> {
                 "`{name}` changes from `{before}` to `{after}`, and nodes must agree on the delivery"
             ));
         }
-        (Role::Messages(_), Role::Messages(_)) => {}
-        (before, after) if before != after => {
+        (Role::Messages(_), Role::Messages(_)) if old.log.is_some() == new.log.is_some() => {}
+        (before, after) if before != after || old.log.is_some() != new.log.is_some() => {
             return breaking(format!("`{name}` is now another kind of resource"));
         }
         _ => {}
@@ -333,7 +339,11 @@ pub(super) fn of_pair(old: &Item, new: &Item) -> Vec<Finding> {
         };
         if old.area == Area::Storage {
             for Difference { path, kind } in differences(before, after, filler, Rules::Storage) {
-                add(stored(new, kind, &path), &path);
+                let mut finding = stored(new, kind, &path);
+                if new.log.is_some() {
+                    finding.help = finding.help.map(|help| help.replace(MIGRATE, CATCH_UP));
+                }
+                add(finding, &path);
             }
             continue;
         }
@@ -507,20 +517,33 @@ fn sent(item: &Item, kind: DifferenceKind, sender: Version) -> Option<Finding> {
     };
     let from = age(sender);
     let to = age(receiver);
+    let is_lossy = matches!(item.role, Role::Messages(Some(link)) if link.delivery() == Some(Delivery::Relaxed));
+    let waits = if item.log.is_some() {
+        "stops each old replica until that is upgraded"
+    } else {
+        "waits until its receiver is upgraded, and so do the sender's later messages to that receiver"
+    };
     let one_sided = |field: Field, owner| {
         let name = field.name;
         let finding = match (owner, field.has_default()) {
-            (Version::New, true) => finding(
-                Impact::Safe,
-                format!(
-                    "the new field `{name}` gets its default in messages from old nodes, and old nodes drop it: upgrade \
-                     its receivers first"
-                ),
-            ),
+            (Version::New, true) => {
+                let fate = if is_lossy { "is dropped until its receiver is upgraded" } else { waits };
+                finding(
+                    Impact::Safe,
+                    format!(
+                        "the new field `{name}` gets its default in messages from old nodes, and a message with another \
+                         value {fate}"
+                    ),
+                )
+            }
             (Version::Old, true) => finding(
-                Impact::Safe,
-                format!("the removed field `{name}` gets its default on old nodes, and new nodes ignore it"),
-            ),
+                Impact::Conditional,
+                format!(
+                    "the field `{name}` is removed, so an upgraded node never receives a message in which it differs \
+                     from its default"
+                ),
+            )
+            .help(format!("keep the field until no running version gives `{name}` another value")),
             (Version::New, false) => finding(
                 Impact::Breaking,
                 format!("the new field `{name}` has no default, so old and new nodes cannot exchange this message"),
@@ -549,8 +572,6 @@ fn sent(item: &Item, kind: DifferenceKind, sender: Version) -> Option<Finding> {
         }
         DifferenceKind::UnknownVariant(variant) => {
             let text = variant.text();
-            let is_lossy = matches!(item.role, Role::Messages(Some(link)) if link.delivery() == Some(Delivery::Relaxed));
-            let waits = "waits until its receiver is upgraded, and so do the sender's later messages to that receiver";
             let finding = match (sender, is_lossy, item.is_declared) {
                 (Version::New, true, _) => finding(
                     Impact::Safe,

@@ -2,11 +2,12 @@
 
 use super::{Area, Scope};
 use crate::back::rust::{Layouts, ParameterUse};
-use crate::base::source::Span;
+use crate::base::source::{Sources, Span};
 use crate::ir::layout::Layout;
 use crate::ir::resolved::{ArchetypeId, Argument, Model, Standard, VariableId, VariableKind};
 use crate::ir::standard::{Delivery, Kind};
 use crate::middle::infer::TypedModel;
+use crate::middle::readers;
 
 /// The values of one variable or archetype that are sent or stored.
 pub(super) struct Item {
@@ -26,6 +27,8 @@ pub(super) struct Item {
     pub(super) values: [Option<Layout>; 2],
     /// `true` if a generated deployment stores each entry of the variable under a name of its own.
     pub(super) is_divided: bool,
+    /// The variable, if it is a replicated log.
+    pub(super) log: Option<VariableId>,
 }
 
 /// The kind of resource that holds an [`Item`].
@@ -49,7 +52,12 @@ pub(super) fn declares_storage(model: &Model) -> bool {
 }
 
 /// Returns everything that the nodes of a model send or store, or may do so.
-pub(super) fn items(typed: &TypedModel, layouts: &Layouts<'_>, scope: &Scope) -> Vec<Item> {
+pub(super) fn items(
+    sources: &Sources,
+    typed: &TypedModel,
+    layouts: &Layouts<'_>,
+    scope: &Scope,
+) -> Vec<Item> {
     let model = &typed.model;
     let mut all: Vec<Item> = Vec::new();
     for (n, archetype) in model.archetypes.iter().enumerate() {
@@ -66,6 +74,7 @@ pub(super) fn items(typed: &TypedModel, layouts: &Layouts<'_>, scope: &Scope) ->
                 indices: Vec::new(),
                 values,
                 is_divided: false,
+                log: None,
             }
         };
         if archetype.is_durable || scope.durable.iter().any(|name| **name == *archetype.name) {
@@ -92,7 +101,7 @@ pub(super) fn items(typed: &TypedModel, layouts: &Layouts<'_>, scope: &Scope) ->
             }
         }
         for at in 0..archetype.parameters.len() {
-            for item in parameter_items(typed, layouts, n, at) {
+            for item in parameter_items(sources, typed, layouts, n, at) {
                 match all
                     .iter_mut()
                     .find(|known| known.area == item.area && known.keys[0] == item.keys[0])
@@ -115,7 +124,13 @@ pub(super) fn items(typed: &TypedModel, layouts: &Layouts<'_>, scope: &Scope) ->
 }
 
 /// Returns the items behind the parameter `at` of archetype `n`, for each process that runs the archetype.
-fn parameter_items(typed: &TypedModel, layouts: &Layouts<'_>, n: usize, at: usize) -> Vec<Item> {
+fn parameter_items(
+    sources: &Sources,
+    typed: &TypedModel,
+    layouts: &Layouts<'_>,
+    n: usize,
+    at: usize,
+) -> Vec<Item> {
     let TypedModel {
         model,
         normal,
@@ -163,6 +178,7 @@ fn parameter_items(typed: &TypedModel, layouts: &Layouts<'_>, n: usize, at: usiz
             indices,
             values,
             is_divided,
+            log: None,
         }
     };
     let mut instances: Vec<_> = model
@@ -198,6 +214,12 @@ fn parameter_items(typed: &TypedModel, layouts: &Layouts<'_>, n: usize, at: usiz
         };
         let role = Role::Messages(mapping.standard);
         match mapping.standard.map(Standard::delivery) {
+            None if readers::is_log(sources, mapping) => {
+                found.extend([Area::Wire, Area::Storage].map(|area| Item {
+                    log: Some(variable),
+                    ..item(area, role, true, variable, "")
+                }));
+            }
             None => {
                 found.push(item(Area::Wire, role, false, variable, &mapping.name));
                 found.extend(is_durable.then(|| item(Area::Storage, role, true, variable, "")));

@@ -9,4 +9,4 @@
 mod code;
 mod wire_types;
 
-pub(crate) use code::model_hash;
+pub(crate) use code::{model_hash, slice_hash};

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::agreement::{Agreement, Notice};
 use crate::StateMachine;
 use crate::codec::Encoded;
 
@@ -30,9 +31,12 @@ pub(super) struct Report {
     /// The replica's cursor, without `entries`.
     pub cursor: Cursor,
     pub entries: Vec<Encoded>,
-    /// A part of the replica's next entry, in a report without `entries`. Release 0.1.3 refuses this field.
+    /// A part of the replica's next entry, in a report without `entries`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fragment: Option<Fragment>,
+    /// A contribution to the agreement. Release 0.1.5 refuses this field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub notice: Option<Notice>,
 }
 
 /// A part of an entry that is too large for one command.
@@ -53,9 +57,11 @@ pub(super) struct Backlog {
     entries: VecDeque<Encoded>,
     byte_count: usize,
     /// The checksum and the first bytes of each replica's incomplete entry. An empty map is omitted, so that snapshots
-    /// and digests equal those of release 0.1.3.
+    /// and digests equal those of release 0.1.5.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     incomplete: BTreeMap<String, (u64, Encoded)>,
+    #[serde(default, skip_serializing_if = "Agreement::is_empty")]
+    pub agreement: Agreement,
 }
 
 impl Backlog {
@@ -161,6 +167,13 @@ impl StateMachine for Backlog {
     /// The number of the replica's appends that are committed.
     type Output = i64;
 
+    /// Version 0, of release 0.1.5, has no agreement.
+    const VERSION: u32 = 1;
+
+    fn command_version(report: &Report) -> u32 {
+        u32::from(report.notice.is_some())
+    }
+
     fn apply(&mut self, report: Report) -> i64 {
         if self.cursors.is_empty() {
             self.cursors.extend(
@@ -175,6 +188,12 @@ impl StateMachine for Backlog {
         };
         cursor.read = cursor.read.max(report.cursor.read);
         let mut cursor = *cursor;
+
+        if let Some(notice) = report.notice {
+            let end = self.end();
+            self.agreement
+                .apply(&report.replica, notice, &report.members, end);
+        }
 
         let read_by_all = self.read_by_all();
         self.discard_while(|log| log.discarded_count < read_by_all);
@@ -218,6 +237,7 @@ mod tests {
             cursor: Cursor { appended, read },
             entries: entries.iter().map(|byte| vec![*byte].into()).collect(),
             fragment: None,
+            notice: None,
         }
     }
 

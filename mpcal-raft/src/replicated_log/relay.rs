@@ -1,5 +1,7 @@
 //! The task that connects one replica's outbox and read position to the Raft group of a replicated log.
 
+mod delivery;
+
 use std::collections::VecDeque;
 use std::future::Future;
 use std::io::{self, Write};
@@ -7,25 +9,25 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpcal_runtime::deploy::BoxError;
+use mpcal_runtime::deploy::wiring::LogReader;
 use mpcal_runtime::host;
 use mpcal_runtime::resource::{InputSender, OutputReceiver};
 use mpcal_runtime::value::{Seq, Value};
 use mpcal_runtime::wal::Wal;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 
+use super::agreement::Notice;
 use super::backlog::{Backlog, Cursor, Fragment, Report};
-use super::releases::PeerReleases;
+use super::entry::EntryTypes;
 use super::replacement::{ReplacementNotes, UNKNOWN_COUNT};
-use crate::{Config, Error, Node, Replica, codec};
+use crate::{Config, Error, Node, Replica};
 
 /// The time for which a new read position waits for an append to travel with, and the pause after a refused append.
 const REPORT_DELAY: Duration = Duration::from_millis(100);
 
-/// The time between two warnings about a replica that lags or needs an upgrade.
-pub(super) const WARNING_INTERVAL: Duration = Duration::from_secs(10);
-
-/// The pause before a replica that needs an upgrade is probed again.
-const PROBE_DELAY: Duration = Duration::from_secs(1);
+/// The time between two warnings about a replica that lags.
+const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The size at which a report takes no further entries.
 const REPORT_BYTES: usize = 1 << 20;
@@ -52,6 +54,10 @@ pub(super) struct Relay {
     /// also counts the appends of the replica's predecessors.
     pub recovered: Cursor,
     pub notes: ReplacementNotes,
+    pub reader: LogReader,
+    pub types: EntryTypes,
+    /// The reason why the replica does not read on, for the node's status.
+    pub obstacle: Arc<Mutex<Option<String>>>,
     pub flushed_appends: OutputReceiver<Value>,
     pub flushed_reads: OutputReceiver<i64>,
     pub deliveries: InputSender<(bool, Value)>,
@@ -92,8 +98,12 @@ impl Relay {
             if let Some(&(read, _)) = seeded.get(&id.as_str().into()) {
                 let report = self.empty_report(id, Cursor { appended: 0, read });
                 self.retry(|| replica.propose(report.clone())).await?;
+                self.notify(&replica, id, Notice::Seeded).await?;
             }
         }
+
+        let profile = self.profile();
+        self.announce(&replica, profile).await?;
 
         let (position, positions) = watch::channel(self.recovered.read);
         let follow_reads = async {
@@ -106,8 +116,9 @@ impl Relay {
             biased;
             failed = follow_reads => failed,
             failed = self.observe(&replica) => failed,
-            failed = self.report(&replica, outbox, positions) => failed,
-            failed = self.deliver(&replica) => failed,
+            failed = self.report(&replica, outbox, positions.clone()) => failed,
+            failed = self.deliver(&replica, positions) => failed,
+            failed = self.keep_announced(&replica, profile) => failed,
             failed = self.warn_of_stragglers(&replica) => failed,
             failed = self.warn_of_discards(&replica) => failed,
             failed = self.notes.admit_seeded(&replica, &self.members) => failed,
@@ -143,6 +154,7 @@ impl Relay {
             cursor,
             entries: Vec::new(),
             fragment: None,
+            notice: None,
         }
     }
 
@@ -183,23 +195,27 @@ impl Relay {
         outbox: Seq<Value>,
         mut positions: watch::Receiver<i64>,
     ) -> Result {
+        self.wait_for_epoch(replica).await?;
+
         let mut report = self.empty_report(&self.id, self.recovered);
         report.cursor.appended -= outbox.len() as i64;
-        let mut waiting: VecDeque<_> = outbox.iter().cloned().collect();
+        let mut waiting: VecDeque<_> = outbox
+            .iter()
+            .map(|value| self.types.recovered(value.clone()))
+            .collect();
         // An entry that follows those of `report`, and needs fragments.
         let mut large = None;
-        let mut releases = PeerReleases::new(&self.name, &self.members);
 
         loop {
             let mut byte_count: usize = report.entries.iter().map(|entry| entry.len()).sum();
             while byte_count < REPORT_BYTES && large.is_none() {
                 let Some(entry) = waiting
                     .pop_front()
-                    .or_else(|| self.flushed_appends.try_receive())
+                    .or_else(|| Some(self.types.appended(self.flushed_appends.try_receive()?)))
                 else {
                     break;
                 };
-                let entry = codec::encode(&entry)?;
+                let entry = entry.encode()?;
                 if entry.len() > MAX_WHOLE_BYTES {
                     large = Some(entry);
                 } else {
@@ -222,9 +238,6 @@ impl Relay {
 
             if !report.entries.is_empty() {
                 host::sleep(REPORT_DELAY).await;
-            } else if large.is_some() && !releases.accept_fragments(replica).await {
-                // The loop keeps reporting the read position, or the group would take this replica for a straggler.
-                host::sleep(PROBE_DELAY).await;
             } else if let Some(entry) = large.take() {
                 self.report_fragments(replica, report.clone(), &entry, &positions)
                     .await?;
@@ -236,7 +249,7 @@ impl Relay {
                 };
                 tokio::select! {
                     biased;
-                    entry = self.flushed_appends.receive() => waiting.push_back(entry),
+                    value = self.flushed_appends.receive() => waiting.push_back(self.types.appended(value)),
                     () = has_read => {}
                 }
             }
@@ -273,22 +286,6 @@ impl Relay {
             if committed > report.cursor.appended {
                 return Ok(());
             }
-        }
-    }
-
-    /// Passes the committed entries to the critical sections.
-    async fn deliver(&self, replica: &Replica<Backlog>) -> Result {
-        let mut count = self.recovered.read;
-        loop {
-            let next =
-                |backlog: &Backlog| (count < backlog.end()).then(|| backlog.after(count).cloned());
-            let delivery = match replica.wait_for(next).await? {
-                Some(entry) => (true, codec::decode(&entry)?),
-                None => (false, Value::Bool(false)),
-            };
-
-            self.deliveries.send(delivery).await;
-            count += 1;
         }
     }
 
@@ -358,75 +355,6 @@ impl Relay {
                 }
                 outcome => return Ok(outcome?),
             }
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use mpcal_runtime::host::Listener;
-    use mpcal_runtime::resource::{input, output};
-    use mpcal_runtime::wal::WalConfig;
-
-    use super::*;
-    use crate::transfer;
-    use crate::transport::Transport;
-
-    #[tokio::test]
-    async fn a_large_entry_waits_until_an_old_replica_is_upgraded() -> Result {
-        let data = tempfile::tempdir()?;
-        let mut listeners = VecDeque::new();
-        let mut founders = Vec::new();
-        for id in 1..=3 {
-            let listener = Listener::bind(([127, 0, 0, 1], 0).into()).await?;
-            founders.push((id, listener.local_addr()?));
-            listeners.push_back(listener);
-        }
-        let [writer, voter, old] = [1, 2, 3].map(|id| {
-            Config::member(id, data.path().join(id.to_string()), founders.clone())
-                .listener(listeners.pop_front().unwrap())
-        });
-
-        let voter = Replica::<Backlog>::start(voter).await?;
-        let settings = old.settings()?;
-        let old = Transport::open(old, &settings).await?.unwrap();
-
-        let large = Value::Str("x".repeat(MAX_WHOLE_BYTES).into());
-        let outbox = Seq::from([Value::Int(1), large, Value::Int(3)]);
-        let wal = Wal::open(data.path().join("node.wal"), &WalConfig::default())?;
-        let relay = Relay {
-            notes: ReplacementNotes::open(&wal, "log")?,
-            name: "log".to_owned(),
-            id: "a".to_owned(),
-            members: ["a", "b", "c"].map(String::from).into(),
-            capacity: 10,
-            recovered: Cursor {
-                appended: 3,
-                read: 0,
-            },
-            flushed_appends: output(1).1,
-            flushed_reads: output(1).1,
-            deliveries: input(3).0,
-            acknowledge: watch::Sender::default(),
-            offer_to_backups: Box::new(|_| ()),
-        };
-
-        let upgrade = async {
-            // Release 0.1.3 takes a probe for a request for a missing snapshot.
-            for _ in 0..2 {
-                let (_, responder) = old.chunks.accept().await;
-                responder.respond(Err("no such file".to_owned()));
-            }
-            assert_eq!(voter.read(Backlog::end).await?, 1);
-
-            tokio::spawn(transfer::serve(old));
-            voter
-                .wait_for(|backlog| (backlog.end() == 3).then_some(()))
-                .await
-        };
-        tokio::select! {
-            failed = relay.run(writer, outbox) => panic!("{failed:?}"),
-            ended = host::timeout(Duration::from_secs(120), upgrade) => Ok(ended??),
         }
     }
 }

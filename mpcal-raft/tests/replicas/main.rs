@@ -9,6 +9,7 @@ mod congestion;
 mod descriptors;
 mod disks;
 mod divergence;
+mod log_upgrades;
 mod machine;
 mod members;
 mod mistakes;

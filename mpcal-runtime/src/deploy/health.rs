@@ -26,6 +26,7 @@ pub(super) struct Health {
     problems: Mutex<Vec<Problem>>,
     /// The nodes of the cluster, as of the last reload.
     pub(super) nodes: Mutex<Vec<NodeSpec>>,
+    pub(super) inspectors: Mutex<Vec<Inspector>>,
 }
 
 /// A guard that shows a wait of a starting node in its status, until it is dropped.
@@ -43,6 +44,9 @@ impl Drop for WaitStatus<'_> {
     }
 }
 
+/// A function that returns the problems of a library resource.
+type Inspector = Box<dyn Fn() -> Vec<Problem> + Send>;
+
 impl Health {
     pub(super) fn new(nodes: &[NodeSpec]) -> Arc<Self> {
         Arc::new(Self {
@@ -50,6 +54,7 @@ impl Health {
             wait: Mutex::default(),
             problems: Mutex::default(),
             nodes: Mutex::new(nodes.to_vec()),
+            inspectors: Mutex::default(),
         })
     }
 
@@ -152,6 +157,9 @@ impl NodeCore {
         let (links, wal) = self.links_and_log(Listing::Busy).unwrap_or_default();
         let mut problems = self.cluster.settings.mailboxes.problems(listening);
         problems.extend(wal.iter().flat_map(Wal::problems));
+        for inspect in self.health.inspectors.lock().iter() {
+            problems.extend(inspect());
+        }
         for link in &links {
             problems.extend(link.problems(&|outbox| self.health.describe_peer(outbox)));
             problems.extend(lost_quorum(link));

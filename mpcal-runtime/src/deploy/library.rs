@@ -8,6 +8,8 @@ use super::backup::LibraryFiles;
 use super::cluster::ResourceSettings;
 use super::error::{BoxError, Error, Result};
 use super::node::{NodeCore, Target};
+use super::wiring::LogReader;
+use crate::health::Problem;
 use crate::host::{Address, Channels};
 use crate::resource::MailboxConfig;
 use crate::txn::mapping::MappingMacro;
@@ -31,12 +33,17 @@ pub trait LibraryResource: MappingMacro + Sized {
 pub struct ResourceContext<'n> {
     core: &'n NodeCore,
     target: &'n Target,
+    reader: LogReader,
 }
 
 impl<'n> ResourceContext<'n> {
     /// Fails if another parameter of the process has opened the variable, because the two would share their storage.
-    pub(super) fn new(core: &'n NodeCore, target: &'n Target) -> Result<Self> {
-        let context = Self { core, target };
+    pub(super) fn new(core: &'n NodeCore, target: &'n Target, reader: LogReader) -> Result<Self> {
+        let context = Self {
+            core,
+            target,
+            reader,
+        };
         let name = format!("the resource {}[{}]", target.channel(), context.id());
 
         let owner = core.shared(&name, || Ok::<_, Error>(target.parameter))?;
@@ -144,6 +151,19 @@ impl<'n> ResourceContext<'n> {
     #[must_use]
     pub fn mailbox_config(&self) -> MailboxConfig {
         self.core.mailbox_config(&self.settings())
+    }
+
+    /// Returns the way in which the process applies entries, if the resource is a replicated log.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn log_reader(&self) -> LogReader {
+        self.reader.clone()
+    }
+
+    /// Adds the result of `inspect` to the node's problems. The node calls that function once a second.
+    #[doc(hidden)]
+    pub fn report_problems(&self, inspect: impl Fn() -> Vec<Problem> + Send + 'static) {
+        self.core.health.inspectors.lock().push(Box::new(inspect));
     }
 
     /// Runs `task` from the node's start until the node ends. An error stops the node.

@@ -10,6 +10,7 @@ mod custom_inboxes;
 mod initial;
 mod links;
 mod locals;
+mod log_reader;
 mod message_sets;
 mod standard;
 mod timers;
@@ -29,6 +30,7 @@ pub(super) use self::clients::Port;
 pub use self::clients::RequestParameter;
 pub use self::initial::initial_value;
 pub use self::locals::DurableLocals;
+pub use self::log_reader::{DerivedState, LogReader};
 pub(super) use self::standard::{ServiceFactory, service_factory};
 pub use self::variables::Variable;
 use super::aliasing::{Alias, Provider};
@@ -651,11 +653,20 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
 
     /// Binds a parameter whose mapping macro names the resource `T`.
     pub fn library<T: LibraryResource<Index = I, Read = R, Write = W>>(
+        self,
+    ) -> Result<Erased<I, R, W>> {
+        self.log::<T>(LogReader::default())
+    }
+
+    /// Binds a parameter like [`library`](Self::library), and tells `T` how the process applies the entries of a log.
+    pub fn log<T: LibraryResource<Index = I, Read = R, Write = W>>(
         mut self,
+        reader: LogReader,
     ) -> Result<Erased<I, R, W>> {
         self.usage.provider = Provider::Program;
         self.bind(Usage::survey_custom, |usage, start| {
-            let opened = T::open(&ResourceContext::new(start.core, &usage.target)?);
+            let reader = reader.on(start.core, usage.target.process, usage.name);
+            let opened = T::open(&ResourceContext::new(start.core, &usage.target, reader)?);
             opened
                 .map(Erased::new)
                 .map_err(|error| Error::of_user(&error))

@@ -583,7 +583,10 @@ impl Emitter<'_> {
         let in_memory = || self.in_memory(instance, slot);
         let Some(standard) = slot.standard else {
             if let Some(resource) = &slot.resource {
-                return quote!(library::<#resource>());
+                return match self.log_reader(instance, slot) {
+                    Some(reader) => quote!(log::<#resource>(#reader)),
+                    None => quote!(library::<#resource>()),
+                };
             }
             if let Some(mapping) = slot.mapping {
                 let mapping = &*self.model.mapping_macros[mapping.index()].name;

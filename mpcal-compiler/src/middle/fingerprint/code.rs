@@ -13,6 +13,7 @@ use super::wire_types::WireTypes;
 use crate::base::operators::Operator;
 use crate::base::source::Span;
 use crate::base::stable_hash::{HashEncoder, Hasher};
+use crate::base::symbol::Symbol;
 use crate::front::seam::id::quantifier_word;
 use crate::ir::normal::{Block, Body, End, Jump, Normal, Step};
 use crate::ir::resolved::{
@@ -51,6 +52,7 @@ pub(crate) fn model_hash(
         reached: Vec::new(),
         numbers: HashMap::new(),
         bounds: HashMap::new(),
+        constants: Vec::new(),
     };
     code.word(&model.name).count(deployed.len());
 
@@ -70,28 +72,50 @@ pub(crate) fn model_hash(
             code.number(wire_types.of_parameter(types));
         }
     }
-    // `reached` is a worklist: encoding a definition can append further definitions.
-    let mut next = 0;
-    while let Some(definition) = code.reached.get(next).copied() {
-        match definition {
-            DefinitionRef::Operator(id) => {
-                let operator = &model.operators[id.index()];
-                code.bounds.clear();
-                code.list(&operator.parameters, ModelEncoder::bound)
-                    .expr(&operator.body)
-            }
-            DefinitionRef::Procedure(id) => {
-                let procedure = &model.procedures[id.index()];
-                code.routine(
-                    &procedure.parameters,
-                    &procedure.locals,
-                    &normal.procedures[id.index()],
-                )
-            }
-        };
-        next += 1;
-    }
+    code.definitions_from(0, normal);
     code.hasher.finish()
+}
+
+/// Computes the hash of a program slice, and returns it with the constants that the slice uses.
+///
+/// The slice consists of `variables`, each with the arguments that are passed for it, and of labelled `sections`.
+pub(crate) fn slice_hash(
+    model: &Model,
+    normal: &Normal,
+    variables: &[(VariableId, Vec<Expr>)],
+    sections: &[(Symbol, Block)],
+) -> (u64, Vec<ConstantId>) {
+    let mut code = ModelEncoder {
+        hasher: Hasher::new("slice"),
+        model,
+        configured: model,
+        reached: Vec::new(),
+        numbers: HashMap::new(),
+        bounds: HashMap::new(),
+        constants: Vec::new(),
+    };
+    code.list(variables, |code, (id, arguments)| {
+        code.declaration(id).exprs(arguments)
+    });
+    code.list(sections, |code, (label, block)| {
+        code.bounds.clear();
+        code.word(label).block(block)
+    });
+
+    // A constant operator has no value to compare, but the configuration may define it.
+    let mut encoded_count = 0;
+    loop {
+        encoded_count = code.definitions_from(encoded_count, normal);
+        for id in code.constants.clone() {
+            let constant = &model.constants[id.index()];
+            if let Some(operator) = constant.replaced.filter(|_| constant.arity > 0) {
+                code.definition(DefinitionRef::Operator(operator));
+            }
+        }
+        if encoded_count == code.reached.len() {
+            return (code.hasher.finish(), code.constants);
+        }
+    }
 }
 
 /// An operator or procedure that the hashed code uses. Each use is hashed as a sequence number. The definition itself
@@ -118,6 +142,8 @@ struct ModelEncoder<'m> {
     /// A sequence number for each bound name in the definition being hashed. The hash uses the number instead of the
     /// spelling, so renaming a bound name does not change it.
     bounds: HashMap<BoundId, usize>,
+    /// The constants that were hashed by name, in order of first reference.
+    constants: Vec<ConstantId>,
 }
 
 impl HashEncoder for ModelEncoder<'_> {
@@ -127,6 +153,33 @@ impl HashEncoder for ModelEncoder<'_> {
 }
 
 impl ModelEncoder<'_> {
+    /// Encodes the reached definitions from the index `next` on, and returns the number of all.
+    fn definitions_from(&mut self, mut next: usize, normal: &Normal) -> usize {
+        let model = self.model;
+
+        // `reached` is a worklist: encoding a definition can append further definitions.
+        while let Some(definition) = self.reached.get(next).copied() {
+            match definition {
+                DefinitionRef::Operator(id) => {
+                    let operator = &model.operators[id.index()];
+                    self.bounds.clear();
+                    self.list(&operator.parameters, Self::bound)
+                        .expr(&operator.body)
+                }
+                DefinitionRef::Procedure(id) => {
+                    let procedure = &model.procedures[id.index()];
+                    self.routine(
+                        &procedure.parameters,
+                        &procedure.locals,
+                        &normal.procedures[id.index()],
+                    )
+                }
+            };
+            next += 1;
+        }
+        next
+    }
+
     fn routine(
         &mut self,
         parameters: &[VariableId],
@@ -188,7 +241,12 @@ impl ModelEncoder<'_> {
                 .word("operator")
                 .definition(DefinitionRef::Operator(operator)),
             (None, Some(tag)) => self.word("model value").word(tag.text()),
-            (None, None) => self.word("constant").word(&constant.name),
+            (None, None) => {
+                if !self.constants.contains(&id) {
+                    self.constants.push(id);
+                }
+                self.word("constant").word(&constant.name)
+            }
         }
     }
 
