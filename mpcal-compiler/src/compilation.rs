@@ -198,6 +198,8 @@ struct ParsedModel {
 struct ResolvedModel {
     file: File,
     model: Model,
+    /// These errors do not stop the later passes, which may have a more specific one for the same comment.
+    ignored_annotations: Diagnostics,
 }
 
 /// The inferred type of a declaration, in two notations.
@@ -296,6 +298,7 @@ impl Compilation {
         let results = [
             Some(&self.parsed.diagnostics),
             self.resolved.get().map(|a| &a.diagnostics),
+            self.resolved.get().and_then(|a| Some(&a.value.as_ref()?.ignored_annotations)),
             self.normal.get().map(|a| &a.diagnostics),
             self.specialized.get().map(|a| &a.diagnostics),
             self.typed.get().map(|a| &a.diagnostics),
@@ -763,15 +766,14 @@ impl Compilation {
             rules.no_multiple_writes |= crate::syntax::has_plain_algorithm(self.sources.model());
             // Afterwards, every critical section is well formed, unless an error was reported.
             crate::front::check::check(&file.block, &model, rules, out);
-            crate::middle::annotations::ignored::warn(
+            let ignored_annotations = crate::middle::annotations::ignored::find(
                 &self.sources,
                 &model,
                 &file.block,
                 &durable_markers,
                 &parsed.libraries,
-                out,
             );
-            Some(ResolvedModel { file, model })
+            Some(ResolvedModel { file, model, ignored_annotations })
         })
     }
 

@@ -205,12 +205,17 @@ impl Diagnostics {
         self.list
     }
 
-    /// Removes each diagnostic with one of the `general` codes if a more specific one starts at the same place.
+    /// Removes each diagnostic with one of the `general` codes if a more specific one starts at the same place. A warning
+    /// does not supersede an error.
     pub(crate) fn remove_superseded(&mut self, general: &[&str]) {
         let specific = self.list.iter().filter(|d| !general.contains(&d.code));
-        let starts: Vec<_> = specific.map(|d| d.primary.span.start).collect();
+        let place = |d: &Diagnostic| (d.primary.span.start, d.severity);
+        let places: Vec<_> = specific.map(place).collect();
+        let is_superseded = |d: &Diagnostic| {
+            places.contains(&place(d)) || places.contains(&(d.primary.span.start, Severity::Error))
+        };
         self.list
-            .retain(|d| !general.contains(&d.code) || !starts.contains(&d.primary.span.start));
+            .retain(|d| !general.contains(&d.code) || !is_superseded(d));
     }
 
     pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = &mut Diagnostic> {

@@ -35,6 +35,7 @@ impl Compilation {
                     | "contract-violation"
                     | "dropped-reply"
                     | "early-exit"
+                    | "ignored-annotation"
                     | "split-variable"
                     | "unassigned-variable"
                     | "unchecked-initial-value"

@@ -28,25 +28,25 @@ impl Compilation {
     #[must_use]
     pub fn crash_count(&self) -> Option<u8> {
         self.scenario.crashes.or_else(|| {
-            let annotated = self.annotated_crashes(&mut Diagnostics::default());
+            let annotated = self.annotated_crashes();
             annotated.max(self.scenario.implied_crashes())
         })
     }
 
-    fn annotated_crashes(&self, out: &mut Diagnostics) -> Option<u8> {
+    fn annotated_crashes(&self) -> Option<u8> {
         let path = self.options.configuration.as_ref().map(|file| &file.path);
         let configuration = self.sources.files().find(|file| Some(&file.path) == path);
 
-        let in_model = annotated_count(self.sources.model(), out);
+        let in_model = annotated_count(self.sources.model());
         configuration
-            .and_then(|file| annotated_count(file, out))
+            .and_then(annotated_count)
             .or(in_model)
     }
 
     /// Warns of the crashes that a check of the model leaves out.
     pub(super) fn check_crashes(&self, model: &Model, normal: &Normal, out: &mut Diagnostics) {
         let default = self
-            .annotated_crashes(out)
+            .annotated_crashes()
             .max(self.scenario.implied_crashes());
         let count = self.scenario.crashes.or(default);
         if matches!(count, Some(1..)) {
@@ -72,7 +72,7 @@ impl Compilation {
 
         for header in &file.block.linkage.modules {
             let library = self.sources.file(*header);
-            if let Some(count @ 1..) = annotated_count(library, &mut Diagnostics::default()) {
+            if let Some(count @ 1..) = annotated_count(library) {
                 let message = "the `@crashes` of a library does not apply to its importer";
                 let help =
                     format!("add `\\* @crashes: {count};` to the model, or `\\* @crashes: 0;`");

@@ -232,7 +232,7 @@ impl SpecCompilation {
         let mut scenario = options.scenario.clone();
         let annotated = || {
             let file = options.configuration.as_ref()?;
-            let count = annotated_count(file, &mut Diagnostics::default())?;
+            let count = annotated_count(file)?;
             Some(count.max(options.scenario.lost_disks))
         };
         scenario.crashes = scenario.crashes.or_else(annotated);

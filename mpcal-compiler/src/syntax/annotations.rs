@@ -235,6 +235,11 @@ impl<'s> Mention<'s> {
         before.ends_with("\\*") || before.ends_with("(*")
     }
 
+    /// Returns `true` if the mention starts a line of a block comment, after at most the border of a box.
+    pub(crate) fn is_boxed(&self) -> bool {
+        undecorated(self.before).is_empty()
+    }
+
     /// Returns the following declaration if it is a mapping macro.
     pub(crate) fn mapping_macro(&self) -> Option<Span> {
         self.declaration.filter(|start| {
@@ -257,11 +262,19 @@ impl<'s> Annotation<'s> {
     }
 }
 
-/// Joins the lines of a comment into one, removing the `\*` that starts each line.
+/// Returns a line of a block comment without the stars and parentheses of a box on either side.
+pub(crate) fn undecorated(line: &str) -> &str {
+    let line = line.trim();
+    let line = line.strip_suffix("*)").unwrap_or(line);
+    let line = line.strip_prefix("(*").unwrap_or(line);
+    line.trim_matches('*').trim()
+}
+
+/// Joins the lines of a comment into one, removing the `\*` that starts each line, or the border of a box.
 pub(crate) fn join_comment_lines(text: &str) -> String {
     let lines = text
         .lines()
-        .map(|l| l.trim().trim_start_matches("\\*").trim());
+        .map(|l| undecorated(l.trim().trim_start_matches("\\*")));
     lines.collect::<Vec<_>>().join(" ").trim().to_owned()
 }
 

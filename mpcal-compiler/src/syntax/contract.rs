@@ -1,6 +1,6 @@
 //! The annotation `@contract`, with which a mapping macro states the facts about its resource that its blocks cannot.
 //!
-//! In: the line comments above a macro. Out: a [`Contract`], and an error for each malformed clause.
+//! In: the comments above a macro. Out: a [`Contract`], and an error for each malformed clause.
 //!
 //! ```text
 //! \* @contract
@@ -12,7 +12,7 @@
 use std::collections::HashMap;
 
 use super::annotations::keywords::CONTRACT;
-use super::annotations::{final_line_comments, mentions_in};
+use super::annotations::{final_line_comments, mentions_in, undecorated};
 use super::ast::Expr;
 use super::lex::lex_range;
 use super::tokens::{ParseContext, Tokens};
@@ -153,11 +153,19 @@ pub(crate) fn ends_clauses(line: &str) -> bool {
     line.is_empty() || line.starts_with('@')
 }
 
-/// Returns the marker of the contract in the line comments above the code at `start`, if there is one.
+/// Returns the marker of the contract in the line comments or the boxed comment above the code at `start`, if there is one.
 fn marker_above(source: &Source, start: Span) -> Option<Span> {
     let before = source.text[..source.range(start).start].trim_end();
     let mut mentions = mentions_in(source, final_line_comments(before));
-    Some(mentions.find_map(|mention| CONTRACT.read(mention))?.marker)
+    let boxed = || {
+        let mut annotations = CONTRACT.find(source);
+        annotations.find(|it| {
+            let declaration = it.mention.mapping_macro();
+            it.mention.is_boxed() && declaration.is_some_and(|first| first.start == start.start)
+        })
+    };
+    let annotation = mentions.find_map(|mention| CONTRACT.read(mention));
+    Some(annotation.or_else(boxed)?.marker)
 }
 
 /// Returns the markers in `source` that start the contract of a mapping macro.
@@ -179,19 +187,21 @@ pub(super) fn parse(source: &Source, start: Span, out: &mut Diagnostics) -> Cont
         out,
     };
 
-    let below = source.text[source.range(marker).end..].lines().skip(1);
-    let comments = below.map_while(|line| line.trim_start().strip_prefix("\\*"));
-    let clauses = comments
-        .map(str::trim)
+    let between = &source.text[source.range(marker).end..source.range(start).start];
+    let clauses = between
+        .lines()
+        .skip(1)
+        .map(|line| match line.trim_start().strip_prefix("\\*") {
+            Some(text) => text.trim(),
+            None => undecorated(line),
+        })
         .take_while(|line| !ends_clauses(line));
 
-    // In a model that predates contracts, the marker may start a comment in prose.
     if !clauses.clone().any(|line| line.contains(':')) {
-        let warning =
-            Diagnostic::warning("contract-annotation", marker, "this contract has no clause");
+        let error = Diagnostic::error("contract-annotation", marker, "this contract has no clause");
         parser
             .out
-            .push(warning.help("write a clause such as `\\*   indices: 0;` on the next line"));
+            .push(error.help("write a clause such as `\\*   indices: 0;` on the next line"));
         return parser.contract;
     }
 

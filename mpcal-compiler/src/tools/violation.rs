@@ -6,7 +6,7 @@
 use crate::base::diagnostic::Diagnostics;
 use crate::base::source::{Source, Sources};
 use crate::syntax::annotations::keywords::VIOLATION;
-use crate::syntax::annotations::violations;
+use crate::syntax::annotations::{undecorated, violations};
 use crate::syntax::ast::Unit;
 use crate::syntax::parse_module;
 
@@ -21,7 +21,7 @@ pub fn violation_note(sources: &Sources, root: &Source, property: &str) -> Optio
     let annotation = VIOLATION.above(sources, name)?;
 
     let lines = annotation.argument.lines();
-    let lines = lines.map(|line| line.trim().trim_start_matches("\\*").trim());
+    let lines = lines.map(|line| undecorated(line.trim().trim_start_matches("\\*")));
     let own: Vec<_> = lines.take_while(|line| !line.starts_with('@')).collect();
     let text = own.join("\n").trim().to_owned();
     (!text.is_empty()).then_some(text)

@@ -1,30 +1,35 @@
-//! The warning `ignored-annotation`: a comment that looks like an annotation, but that no pass claims.
+//! The check `ignored-annotation`: a comment that looks like an annotation, but that no pass claims.
 //!
-//! In: the source files, the resolved model and the `@durable` markers that took effect. Out: a warning for each mention
-//! that resembles a keyword and is neither claimed nor prose.
+//! In: the source files, the resolved model and the `@durable` markers that took effect. Out: a diagnostic for each
+//! mention that resembles a keyword and is neither claimed nor prose. It is an error, unless the mention is inside a
+//! sentence, may be another tool's tag, or is correct for the module that has it.
+
+mod attempt;
 
 use std::collections::HashSet;
 
+use self::attempt::Attempt;
 use super::{opaque, open, resource};
-use crate::base::diagnostic::{Diagnostic, Diagnostics, nearest};
+use crate::base::diagnostic::{Diagnostics, Severity};
 use crate::base::source::{Source, Sources, Span};
 use crate::front::crashes;
 use crate::front::imports::Libraries;
 use crate::ir::resolved::Model;
-use crate::syntax::annotations::keywords::{CONTRACT, Claim, HISTORY, KEYWORDS, Keyword, clause};
-use crate::syntax::annotations::{Mention, mentions};
+use crate::syntax::annotations::keywords::{
+    CONTRACT, Claim, HISTORY, OPEN, RUST, TYPE, TYPE_ALIAS,
+};
+use crate::syntax::annotations::mentions;
 use crate::syntax::ast::Block;
 use crate::syntax::{contract, has_block};
 
-/// Warns of each ignored annotation.
-pub(crate) fn warn(
+/// Returns a diagnostic for each ignored annotation.
+pub(crate) fn find(
     sources: &Sources,
     model: &Model,
     block: &Block,
     durable_markers: &[Span],
     libraries: &Libraries,
-    out: &mut Diagnostics,
-) {
+) -> Diagnostics {
     let headers = libraries.files.iter().flat_map(|(module, _)| &module.name);
     let imported: Vec<&Source> = headers.map(|name| sources.file(name.span)).collect();
     let open_sets = open::claims(sources, model, block, libraries);
@@ -37,11 +42,17 @@ pub(crate) fn warn(
     let history = model.history.iter().map(|id| model.variable(*id).span);
     claims.extend(history.filter_map(|name| Some(HISTORY.above(sources, name)?.mention.span)));
 
+    let parameters = block.linkage.parameters.iter().map(|(name, _)| *name);
+    let declared = model.constants.iter().map(|constant| constant.span);
+    let constants: Vec<Span> = declared.chain(parameters).collect();
+
+    let mut out = Diagnostics::default();
     for file in sources.files() {
         // The annotations of another model are checked when that model is compiled.
-        let is_library = imported.iter().any(|library| std::ptr::eq(*library, file));
-        let is_compiled = is_library || std::ptr::eq(file, sources.model());
-        if !is_compiled && has_block(file) {
+        let is_model = std::ptr::eq(file, sources.model());
+        let is_compiled = is_model || imported.iter().any(|library| std::ptr::eq(*library, file));
+        let is_mpcal = has_block(file);
+        if !is_compiled && is_mpcal {
             continue;
         }
         claims.extend(contract::claims(file));
@@ -50,16 +61,41 @@ pub(crate) fn warn(
         claims.extend(super::claims(file, model, block.span));
 
         for attempt in unclaimed(file, &claims, block.span) {
-            let mention = attempt.mention;
-            let mut warning = attempt.warning();
-            if open_sets.contains(&(mention.span, false)) {
-                warning = warning
+            let mut diagnostic = attempt.warning();
+            if open_sets.contains(&(attempt.mention.span, false)) {
+                diagnostic = diagnostic
                     .because("the argument of the import is not a constant, so the set is closed")
                     .help("declare a constant in the importing module, and pass its name");
             }
-            out.push(warning);
+
+            // The types in a file without MPCal are written for Apalache, which places them by its own rules.
+            let is_for_apalache = !is_mpcal && (attempt.is(&TYPE) || attempt.is(&TYPE_ALIAS));
+            let is_excused = is_for_apalache
+                || (!is_model && is_correct_in_its_module(&attempt))
+                || attempt.is_in_sentence();
+            let is_in_block = is_mpcal && attempt.is_within(block.span);
+            if !is_excused && attempt.has_form_of_annotation(is_in_block, &constants) {
+                diagnostic.severity = Severity::Error;
+            }
+            out.push(diagnostic);
         }
     }
+    out
+}
+
+/// Returns `true` if `attempt` annotates a constant or a variable of another module, which the model replaces or omits.
+fn is_correct_in_its_module(attempt: &Attempt<'_>) -> bool {
+    let Attempt { mention, keyword } = *attempt;
+    let is_definition = |name: Span| {
+        let rest = &mention.file.text[mention.file.range(name).end..];
+        rest.trim_start().starts_with("==")
+    };
+
+    [&OPEN, &RUST, &HISTORY].iter().any(|it| attempt.is(it))
+        && keyword.read(mention).is_some()
+        && keyword
+            .declaration_of(&mention)
+            .is_some_and(|name| !is_definition(name))
 }
 
 /// Returns the attempts in `file` that are neither in effect nor prose.
@@ -75,137 +111,16 @@ fn unclaimed<'s>(file: &'s Source, claims: &HashSet<Span>, block: Span) -> Vec<A
         let Attempt { mention, keyword } = attempt;
 
         // A sentence may describe an annotation that is in effect: in the block, that of the same declaration.
-        let in_block = (block.start..block.end).contains(&mention.span.start);
+        let is_in_block = attempt.is_within(block);
         let describes_another = effective.iter().any(|other| {
-            other.keyword.marker == keyword.marker
-                && (other.mention.declaration == mention.declaration || !in_block)
+            other.is(keyword) && (other.mention.declaration == mention.declaration || !is_in_block)
         });
 
         // Words such as `@contact` and `@controller` are common, so only one above a macro attempts a contract.
-        let is_unrelated = keyword.marker == CONTRACT.marker
+        let is_unrelated = attempt.is(&CONTRACT)
             && !(attempt.is_spelt_correctly() && mention.after.trim().is_empty())
             && mention.mapping_macro().is_none();
-        !is_unrelated && !attempt.is_prose(describes_another)
+        !is_unrelated && !attempt.is_prose(describes_another, is_in_block)
     });
     ignored
-}
-
-/// A mention whose word resembles the name of `keyword`.
-struct Attempt<'s> {
-    mention: Mention<'s>,
-    keyword: &'static Keyword,
-}
-
-/// Returns the keyword whose name and fixed word `mention` has, with any punctuation. The name alone is prose.
-fn keyword_with_word(mention: &Mention<'_>) -> Option<&'static Keyword> {
-    let value = clause(mention.after).trim_start_matches([':', ' ']);
-    let mut keywords = KEYWORDS.iter().copied();
-    keywords.find(|keyword| keyword.name() == mention.word && keyword.fixed_word() == Some(value))
-}
-
-/// Returns the keyword without a fixed word that `word` spells or misspells.
-fn resembled_keyword(word: &str) -> Option<&'static Keyword> {
-    /// The length of a common prefix that identifies an annotation, as in `@durability`.
-    const STEM_LENGTH: usize = 5;
-
-    let word = word.to_lowercase();
-    let has_stem = |keyword: &&Keyword| {
-        let name = keyword.name().to_lowercase();
-        name == word
-            || name
-                .get(..STEM_LENGTH)
-                .is_some_and(|stem| word.starts_with(stem))
-    };
-
-    let is_checked =
-        |keyword: &&Keyword| keyword.claim != Claim::Unchecked && keyword.fixed_word().is_none();
-    let checked = || KEYWORDS.iter().copied().filter(is_checked);
-    checked().find(has_stem).or_else(|| {
-        // A word that lacks the initial is another word, such as `@mutable`.
-        let names = checked().map(Keyword::name);
-        let near = nearest(
-            &word,
-            names.filter(|name| word.contains(&name[..1]) || word == name[1..]),
-        )?;
-        checked().find(|keyword| keyword.name() == near)
-    })
-}
-
-impl<'s> Attempt<'s> {
-    /// Returns `None` for a copy, an address, a quotation or an unrelated word.
-    fn of(mention: Mention<'s>) -> Option<Self> {
-        let before = mention.before;
-        let is_open = |quote: char| before.matches(quote).count() % 2 == 1;
-        let is_address = before.ends_with(|c: char| c.is_alphanumeric() || c == '\'');
-        if mention.is_copy || is_open('`') || is_open('"') || is_address {
-            return None;
-        }
-
-        let keyword =
-            keyword_with_word(&mention).or_else(|| resembled_keyword(mention.word.trim_start()))?;
-        Some(Self { mention, keyword })
-    }
-
-    fn is_spelt_correctly(&self) -> bool {
-        self.mention.word == self.keyword.name()
-    }
-
-    /// Returns `true` if the comment talks about the annotation instead of attempting one.
-    fn is_prose(&self, describes_another: bool) -> bool {
-        let Mention { before, after, .. } = self.mention;
-        let is_first_word = self.mention.is_first_word();
-        let word_count = after
-            .split_whitespace()
-            .filter(|word| word.contains(char::is_alphanumeric))
-            .count();
-
-        // A heading, as in `@rust: see the main program`.
-        let is_sentence = |text: &str| {
-            text.chars().all(|c| c.is_lowercase() || " ,.".contains(c)) && word_count > 2
-        };
-        if self.is_spelt_correctly()
-            && is_first_word
-            && after.strip_prefix(':').is_some_and(is_sentence)
-        {
-            return true;
-        }
-
-        if self.keyword.example.is_empty() {
-            let previous = before
-                .split_whitespace()
-                .last()
-                .unwrap_or_default()
-                .to_lowercase();
-            let is_negated =
-                ["not", "no", "non-", "never", "without", "isn't"].contains(&previous.as_str());
-            let stands_alone = is_first_word && word_count == 0;
-            return is_negated || (describes_another && !stands_alone);
-        }
-
-        let ends_value = after.trim_end_matches([' ', '*', ')']).ends_with(';');
-        let starts_value = after.trim_start().starts_with([':', '=', '(']);
-        let has_bare_value = is_first_word && (word_count <= 1 || after.contains(['=', '>', '{']));
-        !(ends_value || starts_value || has_bare_value)
-    }
-
-    fn warning(&self) -> Diagnostic {
-        let Keyword { example, place, .. } = self.keyword;
-        let name = self.keyword.name();
-        let message = format!("`@{}` has no effect", self.mention.word);
-        let warning = Diagnostic::warning("ignored-annotation", self.mention.span, message).help(format!(
-            "write `\\* @{name}{example}` on its own line, {place},\nor put the word in backticks if it is prose"
-        ));
-
-        if !self.is_spelt_correctly() {
-            warning.because(format!("the annotation is spelt `@{name}`"))
-        } else if !example.is_empty() && !self.mention.after.starts_with(':') {
-            warning.because("`:` must follow directly")
-        } else if !self.mention.is_first_word() {
-            warning.because("it is inside a sentence")
-        } else if self.keyword.fixed_word().is_some() && !self.mention.after.starts_with(example) {
-            warning.because(format!("the annotation is spelt `@{name}{example}`"))
-        } else {
-            warning.because("it applies to nothing here")
-        }
-    }
 }

@@ -4,6 +4,7 @@ use super::opaque;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Source, Sources, Span};
 use crate::ir::resolved::{MappingMacro, Model};
+use crate::syntax::annotations::Annotation;
 use crate::syntax::annotations::keywords::RESOURCE;
 
 /// Returns the type in the annotation of `mapping`, and the span of its marker.
@@ -14,16 +15,32 @@ pub(crate) fn find(sources: &Sources, mapping: &MappingMacro) -> Option<(String,
         before = before.trim_end().strip_suffix(keyword)?;
     }
 
-    let annotation = RESOURCE.above(sources, file.span(before.len()..before.len()))?;
+    let mut annotation = above(file, before.len())?;
+    let length = before.len() - file.range(annotation.marker).end;
+    annotation.argument = &annotation.argument[..length];
     Some((annotation.value(), annotation.marker))
 }
 
-/// Returns the annotations in `file` that are above a mapping macro.
+/// Returns the annotation of the mapping macro at the offset `start`. Other comments may stand between the two, such as
+/// the lower border of a box.
+fn above(file: &Source, start: usize) -> Option<Annotation<'_>> {
+    let is_above = |annotation: &Annotation<'_>| {
+        let declaration = annotation.mention.mapping_macro();
+        declaration.is_some_and(|first| file.range(first).start == start)
+    };
+    let is_attached = |annotation: &Annotation<'_>| {
+        let mention = &annotation.mention;
+        RESOURCE.declaration_of(mention).is_some()
+            || mention.is_boxed()
+            || mention.before.trim() == "\\*"
+    };
+    RESOURCE.find(file).filter(is_above).find(is_attached)
+}
+
+/// Returns the annotations in `file` that apply to a mapping macro.
 pub(super) fn claims(file: &Source) -> impl Iterator<Item = Span> + '_ {
-    // A decoration before the word breaks the rule, but a new warning would fail released builds that deny it.
-    let first_words = RESOURCE.mentions(file).filter(|it| it.is_first_word());
-    let attached = first_words.filter(|it| RESOURCE.declaration_of(it).is_some());
-    attached.filter_map(|it| it.mapping_macro().and(Some(it.span)))
+    let macros = RESOURCE.mentions(file).filter_map(|it| it.mapping_macro());
+    macros.filter_map(|first| Some(above(file, file.range(first).start)?.mention.span))
 }
 
 /// Reports the annotations that are not types with absolute paths.

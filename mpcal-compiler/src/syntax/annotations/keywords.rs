@@ -1,12 +1,12 @@
 //! The table of annotations: one row for each keyword, with its rule of placement and syntax.
 //!
-//! The rules differ in details, and must not be unified. If a comment starts or stops counting as `@durable`, a
-//! released model stores other data. With `@crashes` or `@pin`, its verdict describes another system.
+//! The rules differ in details, and must not be unified. If a comment starts or stops counting as `@durable`, `@history`,
+//! `@open`, `@rust` or `@type`, a deployed model stores or sends other data. A comment that breaks its rule is an error.
 //!
-//! A released model may use any other word in its prose. A new annotation that changes a model's meaning therefore has a
-//! [fixed word](Keyword::fixed_word), and any other new one is [`Claim::Unchecked`].
+//! A model may use any other word in its prose. A new annotation that changes a model's meaning therefore has a
+//! [fixed word](Keyword::fixed_word), and any other new one is [`Claim::Spelling`].
 
-use super::Mention;
+use super::{Mention, undecorated};
 
 /// A row of the table.
 pub(crate) struct Keyword {
@@ -27,7 +27,9 @@ pub(crate) enum Claim {
     All,
     /// Those that their pass lists, because the effect depends on the file or on the declaration.
     ByPass,
-    /// The keyword is never reported. It belongs to the prover, or is prose in a released model that denies warnings.
+    /// All that are spelt correctly, because their word is common in prose, or only the prover reads them.
+    Spelling,
+    /// The keyword has no effect, so it is never reported.
     Unchecked,
 }
 
@@ -40,24 +42,24 @@ macro_rules! keywords {
 }
 
 keywords! {
-    CONTRACT:   "@contract",           whole_line_comment, ByPass,    "",                    "directly above a mapping macro";
+    CONTRACT:   "@contract",           contract,           ByPass,    "",                    "directly above a mapping macro";
     CRASHES:    "@crashes",            crashes,            ByPass,    ": 1;",                "in the model or its configuration";
     DEFAULT:    "@default:",           rest_of_line,       All,       ": retries = 0;",      "in the model";
     DURABLE:    "@durable",            durable,            ByPass,    "",                    "directly above a variable or an archetype";
     EDITION:    "@edition:",           edition,            Unchecked, ": 2;",                "in the model's file";
     FAIR:       "@fair: branches;",    alone_on_line,      All,       ": branches;",         "directly above an `either`";
-    GHOST:      "@ghost",              proof_names,        Unchecked, ": history;",          "in the configuration";
+    GHOST:      "@ghost",              proof_names,        Spelling,  ": history;",          "in the configuration";
     HISTORY:    "@history: unstored;", whole_line_comment, ByPass,    ": unstored;",         "directly above a global variable";
     RESOURCE:   "@resource:",          first_on_line,      ByPass,    ": some_crate::Type;", "directly above a mapping macro";
     OPEN:       "@open",               alone_on_line,      ByPass,    "",                    "directly above a constant";
-    PIN:        "@pin",                proof_names,        Unchecked, ": N;",                "in the configuration";
+    PIN:        "@pin",                proof_names,        Spelling,  ": N;",                "in the configuration";
     RUST:       "@rust:",              rust,               ByPass,    ": Bytes;",            "directly above a constant";
     SMALL:      "@small:",             names,              All,       ": votes;",            "in the model";
     SPECIALIZE: "@specialize",         final_comment,      Unchecked, "",                    "in the model's file";
     TYPE:       "@type:",              anywhere,           ByPass,    ": Int;",              "directly above a declaration";
     TYPE_ALIAS: "@typeAlias:",         anywhere,           All,       ": id = Int;",         "in the model";
-    UNINDEXED:  "@unindexed:",         names,              Unchecked, ": jobs;",             "in the model";
-    VIOLATION:  "@violation:",         first_on_line,      Unchecked, ": The lock is lost.", "directly above an invariant or a property";
+    UNINDEXED:  "@unindexed:",         names,              Spelling,  ": jobs;",             "in the model";
+    VIOLATION:  "@violation:",         first_on_line,      Spelling,  ": The lock is lost.", "directly above an invariant or a property";
 }
 
 impl Keyword {
@@ -85,7 +87,7 @@ fn anywhere<'s>(_: &Mention<'s>, rest: &'s str) -> Option<&'s str> {
 }
 
 fn first_on_line<'s>(mention: &Mention<'s>, rest: &'s str) -> Option<&'s str> {
-    (mention.starts_comment() || mention.before.trim().is_empty()).then_some(rest)
+    (mention.starts_comment() || mention.is_boxed()).then_some(rest)
 }
 
 fn alone_on_line<'s>(mention: &Mention<'s>, rest: &'s str) -> Option<&'s str> {
@@ -105,7 +107,13 @@ fn final_comment<'s>(mention: &Mention<'s>, rest: &'s str) -> Option<&'s str> {
 
 fn rest_of_line<'s>(mention: &Mention<'s>, rest: &'s str) -> Option<&'s str> {
     let line = rest.split(['\n', '\r']).next()?;
-    mention.starts_comment().then_some(line)
+    first_on_line(mention, line)
+}
+
+/// Accepts a line of its own, in a line comment or a boxed one.
+fn contract<'s>(mention: &Mention<'s>, rest: &'s str) -> Option<&'s str> {
+    let is_alone = undecorated(rest.split('\n').next()?).is_empty();
+    whole_line_comment(mention, rest).or((mention.is_boxed() && is_alone).then_some(""))
 }
 
 /// Accepts a list anywhere. A repetition of the marker starts another list.
@@ -149,5 +157,6 @@ fn rust<'s>(mention: &Mention<'s>, rest: &'s str) -> Option<&'s str> {
     let is_word = |text: &str| text.chars().all(char::is_alphabetic);
     let starts_word = |text: &str| text.starts_with(char::is_alphabetic);
     let is_prose = words.next().is_some_and(is_word) && words.next().is_some_and(starts_word);
-    first_on_line(mention, rest).filter(|_| !is_prose || line.contains(';'))
+    let is_first = mention.starts_comment() || mention.before.trim().is_empty();
+    (is_first && (!is_prose || line.contains(';'))).then_some(rest)
 }
