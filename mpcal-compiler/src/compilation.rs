@@ -22,6 +22,7 @@ mod environment;
 #[cfg(feature = "interpret")]
 mod inputs;
 mod meaning;
+mod nodes;
 mod parsing;
 mod scenario;
 #[cfg(feature = "interpret")]
@@ -144,6 +145,7 @@ pub struct Compilation {
     tla: OnceLock<QueryResult<MappedText>>,
     rewritten_tla: OnceLock<QueryResult<String>>,
     separation_check: OnceLock<QueryResult<()>>,
+    node_check: OnceLock<QueryResult<()>>,
     contract_check: OnceLock<QueryResult<()>>,
     reply_check: OnceLock<QueryResult<Vec<String>>>,
     origins: OnceLock<QueryResult<Origins>>,
@@ -271,6 +273,7 @@ impl Compilation {
             tla: OnceLock::new(),
             rewritten_tla: OnceLock::new(),
             separation_check: OnceLock::new(),
+            node_check: OnceLock::new(),
             contract_check: OnceLock::new(),
             reply_check: OnceLock::new(),
             origins: OnceLock::new(),
@@ -307,6 +310,7 @@ impl Compilation {
             self.tla.get().map(|a| &a.diagnostics),
             self.rewritten_tla.get().map(|a| &a.diagnostics),
             self.separation_check.get().map(|a| &a.diagnostics),
+            self.node_check.get().map(|a| &a.diagnostics),
             self.contract_check.get().map(|a| &a.diagnostics),
             self.reply_check.get().map(|a| &a.diagnostics),
             self.origins.get().map(|a| &a.diagnostics),
@@ -402,7 +406,6 @@ impl Compilation {
             crate::front::check::check_requests(&self.sources, &model, &normal, out);
             crate::front::check::check_open_sets(&model, &normal, self.configuration()?, out);
             crate::front::check::warn_unchecked_members(&self.sources, &model, &normal, out);
-            crate::front::check::warn_early_exits(&model, &normal, out);
             crate::front::check::warn_non_monotonic_uses(&model, &normal, out);
             crate::front::check::warn_unbounded_sets(&model, &normal, out);
             crate::front::check::warn_split_variables(
@@ -417,12 +420,6 @@ impl Compilation {
             crate::front::check::warn_old_values(&model, &normal, out);
             crate::middle::environment::warn_links_as_queues(&self.sources, &model, &normal, out);
             self.with_fair_branches(out);
-            crate::middle::environment::warn_answers_in_one_step(
-                &self.sources,
-                &model,
-                &normal,
-                out,
-            );
             Some(Trees { model, normal })
         };
         self.memoize(&self.normal, find).ok()
@@ -622,6 +619,7 @@ impl Compilation {
     pub fn with_deployment(self, deployment: bool) -> Self {
         Self {
             deployment,
+            node_check: OnceLock::new(),
             rust: OnceLock::new(),
             ..self
         }

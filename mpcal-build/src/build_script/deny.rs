@@ -10,8 +10,6 @@ pub(super) const STRICT: &str = "strict";
 pub(super) const STRICT_CODES: &[&str] = &[
     "always-fails",
     "ambiguous-reply",
-    "answer-in-one-step",
-    "call-in-one-step",
     "computed-inbox",
     "costly-step",
     "default-annotation",
@@ -21,14 +19,11 @@ pub(super) const STRICT_CODES: &[&str] = &[
     "link-across-crash",
     "narrowed-request",
     "renamed-name",
-    "request-index",
     "restart",
     "unassigned-variable",
     "unchecked-crash",
-    "unchecked-initial-value",
     "unchecked-member",
     "unchecked-request",
-    "undeployed-process",
     "unknown-property",
 ];
 

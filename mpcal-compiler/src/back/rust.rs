@@ -87,7 +87,7 @@ use std::mem;
 use proc_macro2::TokenStream;
 use quote::quote;
 
-use self::analysis::{opaque_sets, options, undeployed_process};
+use self::analysis::{opaque_sets, options};
 use self::interface::Interface;
 use self::output::{Output, Report};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
@@ -103,6 +103,7 @@ use crate::middle::plan::{self, Plan};
 use crate::middle::strictness::{self, Strictness};
 
 pub use attributes::RustAttributes;
+pub(crate) use deployment::is_implied as implies_deployment;
 pub(crate) use deployment::summary::ParameterUse;
 pub(crate) use dynamic_values::find_dynamic_value;
 pub(crate) use layouts::Layouts;
@@ -154,9 +155,6 @@ pub(crate) fn emit(
         types,
     } = written;
     let is_deployed = flags.deployment || deployment::is_implied(source, model);
-    if is_deployed {
-        undeployed_process::warn(model, normal, out);
-    }
     opaque_sets::reject_enumeration(model, normal, out);
 
     let is_for_signatures = !flags.unoptimized;

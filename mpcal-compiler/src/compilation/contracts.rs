@@ -26,8 +26,8 @@ impl Compilation {
             let evaluated = self.contract_model(out).and_then(|trees| check(trees, &self.scenario, out));
             if evaluated.is_none() && !out.has_errors() {
                 let help = "write the value as the contract does, or configure constants that give an initial state";
-                for warning in unchecked_initial_values(&self.sources, &self.normal()?.model) {
-                    out.push(warning.help(help));
+                for error in unchecked_initial_values(&self.sources, &self.normal()?.model) {
+                    out.push(error.help(help));
                 }
             }
             evaluated

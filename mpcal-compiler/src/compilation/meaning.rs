@@ -12,6 +12,7 @@ impl Compilation {
     #[must_use]
     pub fn verdict_warnings(&self) -> Vec<Diagnostic> {
         let _ = self.checkable_model();
+        self.check_nodes();
         #[cfg(feature = "interpret")]
         {
             self.check_contracts();
@@ -31,16 +32,20 @@ impl Compilation {
             matches!(
                 warning.code,
                 "ambiguous-reply"
+                    | "answer-in-one-step"
+                    | "call-in-one-step"
                     | "contract-annotation"
                     | "contract-violation"
                     | "dropped-reply"
                     | "early-exit"
                     | "ignored-annotation"
+                    | "request-index"
                     | "split-variable"
                     | "unassigned-variable"
                     | "unchecked-initial-value"
                     | "unchecked-lookup"
                     | "unchecked-member"
+                    | "undeployed-process"
                     | "impossible-label"
                     | "override-reach"
                     | "renamed-name"
@@ -49,21 +54,22 @@ impl Compilation {
         warnings
     }
 
-    /// Returns the [generated code](Self::rust), and reports each initial value that its nodes may ignore.
+    /// Returns the [generated code](Self::rust), and reports the ways in which its nodes may differ from the model.
     #[doc(hidden)]
     #[must_use]
     pub fn rust_for_nodes(&self) -> Option<&str> {
+        self.check_nodes();
         let rust = self.rust()?;
-        let warnings = unchecked_initial_values(&self.sources, self.model()?);
-        if !warnings.is_empty() {
+        let errors = unchecked_initial_values(&self.sources, self.model()?);
+        if !errors.is_empty() {
             #[cfg(feature = "interpret")]
             self.check_contracts();
 
             // This query has a result already if there is an interpreter.
             self.memoize(&self.contract_check, |out| {
                 let help = "write the value as the contract does, or enable the feature `interpret` of `mpcal-build`";
-                for warning in warnings {
-                    out.push(warning.help(help));
+                for error in errors {
+                    out.push(error.help(help));
                 }
                 Some(())
             });

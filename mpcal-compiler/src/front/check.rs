@@ -24,6 +24,7 @@ mod override_reach;
 mod procedure_set;
 mod ref_mismatch;
 mod renamed_name;
+mod request_index;
 mod requests;
 mod seam;
 mod split_variable;
@@ -33,12 +34,13 @@ mod unbounded_set;
 mod unchecked_crash;
 mod unchecked_initial_value;
 mod unchecked_member;
+mod undeployed_process;
 mod volatile_resource;
 mod yield_paths;
 
-pub(crate) use call_in_one_step::is_same_call_index;
+pub(crate) use call_in_one_step::{check_calls, is_same_call_index};
 pub(crate) use computed_inbox::warn_computed_inboxes;
-pub(crate) use early_exit::warn_early_exits;
+pub(crate) use early_exit::check_early_exits;
 pub(crate) use history_variable::check_history;
 pub(crate) use impossible_label::{warn_impossible_labels, warn_renamed_labels};
 pub(crate) use link_across_crash::{warn_exceeded_capacities, warn_restarted_links};
@@ -49,6 +51,7 @@ pub(crate) use override_reach::refuse_unapplied_overrides;
 pub(crate) use renamed_name::warn_renamed_in_model;
 #[cfg(feature = "interpret")]
 pub(super) use renamed_name::warn_renamed_in_spec;
+pub(crate) use request_index::check_request_indices;
 pub(crate) use requests::check_requests;
 pub(crate) use split_variable::warn_split_variables;
 pub(crate) use unassigned_variable::warn_unassigned_variables;
@@ -56,6 +59,7 @@ pub(crate) use unbounded_set::warn_unbounded_sets;
 pub(crate) use unchecked_crash::warn_unchecked_crashes;
 pub(crate) use unchecked_initial_value::unchecked_initial_values;
 pub(crate) use unchecked_member::warn_unchecked_members;
+pub(crate) use undeployed_process::check_plain_processes;
 pub(crate) use volatile_resource::warn_volatile_resources;
 
 use crate::base::diagnostic::Diagnostics;
@@ -85,7 +89,6 @@ pub(crate) fn check(block: &Block, model: &Model, rules: Rules, out: &mut Diagno
     seam::check(model, out);
     standard_mapping::check(model, out);
     message_set::check(model, out);
-    call_in_one_step::check(model, out);
     if rules.no_multiple_writes {
         multiple_writes::check(model, out);
     }

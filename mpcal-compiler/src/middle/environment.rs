@@ -37,7 +37,7 @@ mod views;
 
 pub(crate) use fair_branches::{mark_fair_branches, paths_through};
 pub(crate) use link_as_queue::warn_links_as_queues;
-pub(crate) use one_step::warn_answers_in_one_step;
+pub(crate) use one_step::check_answers_in_one_step;
 pub(crate) use scenario::apply_scenario;
 pub(crate) use unbounded::BoundRemover;
 

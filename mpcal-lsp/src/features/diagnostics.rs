@@ -38,7 +38,10 @@ pub(crate) fn compute(snapshot: &Snapshot) -> Option<BTreeMap<String, Vec<Diagno
             |c| c.model().is_some(),
             |c| c.normal().is_some(),
             Compilation::is_translatable,
-            |c| c.rust().is_some(),
+            |c| {
+ c.check_nodes();
+ c.rust().is_some()
+},
         ];
         for stage in stages {
             if snapshot.is_outdated() {

@@ -13,10 +13,9 @@ use crate::tally::{
 
 const MODELS_PER_BATCH: usize = 10;
 
-/// The warnings that report a difference between a model and its nodes. No other warning excuses one.
-const REPORTS: [&str; 5] = [
+/// The diagnostics that report a difference between a model and its nodes. No other code excuses one.
+const REPORTS: [&str; 4] = [
     "answer-in-one-step",
-    "computed-inbox",
     "contract-violation",
     "early-exit",
     "link-across-crash",
@@ -79,6 +78,7 @@ fn test_batch(seeds: &[u64], runner: &mut BatchRunner, tally: &mut Tally) -> Res
         };
         modules.push((seed, rust.to_owned()));
 
+        compilation.check_nodes();
         compilation.check_contracts();
         let codes: BTreeSet<_> = compilation
             .diagnostics()

@@ -6,5 +6,4 @@ pub(super) mod definite_assignment;
 pub(super) mod last_use;
 pub(super) mod opaque_sets;
 pub(super) mod options;
-pub(super) mod undeployed_process;
 pub(super) mod uses;

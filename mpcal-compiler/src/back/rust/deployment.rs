@@ -43,7 +43,7 @@ use crate::middle::annotations::resource;
 use crate::middle::infer::{MappingUse, RefType};
 
 /// Returns `true` if `model` has a mapping macro with a resource, or marks something as durable.
-pub(super) fn is_implied(sources: &Sources, model: &Model) -> bool {
+pub(crate) fn is_implied(sources: &Sources, model: &Model) -> bool {
     model
         .mapping_macros
         .iter()

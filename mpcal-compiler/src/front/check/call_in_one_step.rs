@@ -1,4 +1,4 @@
-//! The lint `call-in-one-step`: a step reads the result of a call that the same step starts.
+//! The error `call-in-one-step`: a step reads the result of a call that the same step starts.
 //!
 //! The mapping macro cannot tell steps apart, so the checker would accept the read. A real call starts only after the
 //! commit, so the real step fails.
@@ -16,7 +16,7 @@ use crate::ir::resolved::{Expr, ExprKind, Model, Stmt, StmtKind, Target, Variabl
 /// The calls that the current step may have started: the parameter, its indices and the location of the write.
 type Started<'m> = Vec<(VariableId, &'m [Expr], Span)>;
 
-pub(super) fn check(model: &Model, out: &mut Diagnostics) {
+pub(crate) fn check_calls(model: &Model, out: &mut Diagnostics) {
     let mut calls = mapped(model);
     calls.retain(|_, macros| {
         macros
@@ -98,7 +98,7 @@ impl<'m> Lint<'m> {
         };
         let name = &self.model.variable(*id).name;
         self.out.push(
-            Diagnostic::warning(
+            Diagnostic::error(
                 "call-in-one-step",
                 e.span,
                 format!("`{name}` is read in the step that calls it"),

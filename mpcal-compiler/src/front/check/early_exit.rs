@@ -1,4 +1,6 @@
-//! The lint `early-exit`: a process can terminate, although the contract of its macro says that others need its node.
+//! The check `early-exit`: a process can terminate, although the contract of its macro says that others need its node.
+//!
+//! A generated node then exits, so this is an error. A program that starts its own nodes can keep them running.
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::ir::contract::ExitRule;
@@ -7,7 +9,7 @@ use crate::ir::resolved::{Argument, Initial, Model, Process, VariableId};
 use crate::ir::storage::ProcessStorage;
 use crate::ir::storage::termination::last_section;
 
-pub(crate) fn warn_early_exits(model: &Model, normal: &Normal, out: &mut Diagnostics) {
+pub(crate) fn check_early_exits(model: &Model, normal: &Normal, is_deployed: bool, out: &mut Diagnostics) {
     for process in &model.processes {
         for (argument, mapping) in process.arguments.iter().zip(&process.mappings) {
             let (Argument::Ref(global, _, span), Some(mapping)) = (argument, mapping) else {
@@ -27,8 +29,13 @@ pub(crate) fn warn_early_exits(model: &Model, normal: &Normal, out: &mut Diagnos
                 "`{}` can terminate while other processes need its node",
                 process.name
             );
-            out.push(
+            let diagnostic = if is_deployed {
+                Diagnostic::error("early-exit", *span, message)
+            } else {
                 Diagnostic::warning("early-exit", *span, message)
+            };
+            out.push(
+                diagnostic
                     .because(format!(
                         "`{name}` runs on the nodes of all its processes, and a finished node exits"
                     ))

@@ -1,4 +1,4 @@
-//! The lints `ambiguous-reply`, `request-index` and `unchecked-request`, and the rules for a set of accepted requests.
+//! The lints `ambiguous-reply` and `unchecked-request`, and the rules for a set of accepted requests.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use crate::ir::normal::Normal;
 use crate::ir::requests::{RequestSets, indices, overlap};
 use crate::ir::resolved::{ExprKind, MappingMacroId, Model};
 use crate::ir::standard::Kind;
-use crate::ir::storage::{ParameterStorage, ProcessStorage, uses};
+use crate::ir::storage::{ParameterStorage, ProcessStorage};
 
 pub(crate) fn check_requests(
     sources: &Sources,
@@ -34,7 +34,6 @@ pub(crate) fn check_requests(
     for storage in ProcessStorage::of_instances(model, normal) {
         lint.ambiguous_reply(&storage);
         for requests in storage.mapped_via(Kind::Requests) {
-            lint.request_index(&storage, requests);
             lint.accepted_set(&storage, requests);
             mappings.extend(requests.mapping);
         }
@@ -64,29 +63,6 @@ impl Lint<'_> {
                 .help(
                     "give each request a field `requestId`, and copy it to the reply; or answer each request at once",
                 ),
-        );
-    }
-
-    fn request_index(&mut self, storage: &ProcessStorage<'_>, requests: &ParameterStorage<'_>) {
-        let indices: Vec<_> = requests
-            .accesses
-            .iter()
-            .flat_map(|access| &access.indices)
-            .collect();
-        let further = indices.iter().find(|index| {
-            let is_first = self.sources.slice(index.span) == self.sources.slice(indices[0].span);
-            !is_first || !uses::is_fixed(index, &storage.fixed)
-        });
-        let Some(index) = further else { return };
-
-        let message = format!(
-            "`{}` may be read at several indices",
-            self.model.variable(requests.parameter).name
-        );
-        self.out.push(
-            Diagnostic::warning("request-index", index.span, message)
-                .because("the model has a queue for each index, but a node has one for the parameter")
-                .help("make the index a field of the request, or read each index through a parameter of its own"),
         );
     }
 

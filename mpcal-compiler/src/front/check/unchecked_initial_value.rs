@@ -1,4 +1,4 @@
-//! The lint `unchecked-initial-value`: nothing has compared an initial value with the `initial` clause of its macro.
+//! The error `unchecked-initial-value`: nothing has compared an initial value with the `initial` clause of its macro.
 //!
 //! A build may lack the interpreter or the constants. It needs neither for a value that is written as in the clause, such
 //! as `[n \in Nodes |-> <<>>]` for `$variable = <<>>`.
@@ -10,9 +10,9 @@ use crate::ir::production;
 use crate::ir::resolved::{Argument, Expr, ExprKind, Initial, Model, VariableKind};
 use crate::syntax::ast::{self, Quantifier};
 
-/// Returns a warning for each initial value whose syntax does not show that it meets its contract.
+/// Returns an error for each initial value whose syntax does not show that it meets its contract.
 pub(crate) fn unchecked_initial_values(sources: &Sources, model: &Model) -> Vec<Diagnostic> {
-    let mut warnings = Vec::<Diagnostic>::new();
+    let mut errors = Vec::<Diagnostic>::new();
     for process in &model.processes {
         let parameters = &model.archetypes[process.archetype.index()].parameters;
         for (position, mapping) in process.mappings.iter().enumerate() {
@@ -42,7 +42,7 @@ pub(crate) fn unchecked_initial_values(sources: &Sources, model: &Model) -> Vec<
                 // Such a standard variable is no state of the resource. An example is the number of requests to check.
                 None => mapping.standard.is_some(),
             };
-            if is_evident || warnings.iter().any(|known| known.primary.span == span) {
+            if is_evident || errors.iter().any(|known| known.primary.span == span) {
                 continue;
             }
 
@@ -51,14 +51,14 @@ pub(crate) fn unchecked_initial_values(sources: &Sources, model: &Model) -> Vec<
                 mapping.name
             );
             let requirement = sources.slice(predicate.span);
-            warnings.push(
-                Diagnostic::warning("unchecked-initial-value", span, message).because(format!(
+            errors.push(
+                Diagnostic::error("unchecked-initial-value", span, message).because(format!(
                     "a node ignores the value, and assumes `{requirement}`"
                 )),
             );
         }
     }
-    warnings
+    errors
 }
 
 fn is_variable(e: &ast::Expr) -> bool {

@@ -1,4 +1,4 @@
-//! The lint `answer-in-one-step`: a step relies on a new answer from a resource that it has already accessed.
+//! The error `answer-in-one-step`: a step relies on a new answer from a resource that it has already accessed.
 //!
 //! The environment moves only between steps, and holds one answer. A mapping macro chooses again at each read, so the
 //! checker would miss the hang.
@@ -13,11 +13,10 @@ use crate::ir::contract::{WriteEffect, violation};
 use crate::ir::normal::{Normal, Step};
 use crate::ir::resolved::{Expr, ExprKind, Model, VariableId};
 
-/// The reason against a read after a deferred write. It has the code of a violated contract, because `deny("strict")`
-/// in a released program must not start to fail.
+/// The reason against a read after a deferred write. It has the code of a violated contract.
 const DEFERRED: &str = "a real write takes effect only after the step, so this read cannot see it";
 
-pub(crate) fn warn_answers_in_one_step(
+pub(crate) fn check_answers_in_one_step(
     sources: &Sources,
     model: &Model,
     normal: &Normal,
@@ -53,13 +52,13 @@ pub(crate) fn warn_answers_in_one_step(
                 "this step needs a new answer from `{}`",
                 model.variable(site.parameter).name
             );
-            let warning = if reason == DEFERRED {
+            let error = if reason == DEFERRED {
                 violation(site.span, message)
             } else {
-                Diagnostic::warning("answer-in-one-step", site.span, message)
+                Diagnostic::error("answer-in-one-step", site.span, message)
             };
             out.push(
-                warning
+                error
                     .because(reason)
                     .and(earlier, "the same step accesses it here")
                     .help("put a label between the two accesses"),

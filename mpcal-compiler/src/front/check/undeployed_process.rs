@@ -1,4 +1,4 @@
-//! The warning `undeployed-process`: an archetype instance depends on a plain process, which no node runs.
+//! The error `undeployed-process`: an archetype instance depends on a plain process, which no node runs.
 //!
 //! A plain process may model the environment. It then changes variables that the instances reach through a resource
 //! which behaves that way by itself, such as a failure detector or the program's own resource. Nothing takes its place
@@ -10,8 +10,8 @@ use crate::ir::resolved::{ExprKind, Model, VariableId};
 use crate::ir::storage::{Backing, ParameterStorage, ProcessStorage};
 use crate::syntax::ast::Fairness;
 
-/// Warns of each plain process that the generated nodes would miss.
-pub(crate) fn warn(model: &Model, normal: &Normal, out: &mut Diagnostics) {
+/// Reports each plain process that the generated nodes would miss.
+pub(crate) fn check_plain_processes(model: &Model, normal: &Normal, out: &mut Diagnostics) {
     let instances = ProcessStorage::of_instances(model, normal);
     let sections = |storage: &ProcessStorage<'_>| {
         &normal.archetypes[storage.process.archetype.index()].sections
@@ -65,7 +65,7 @@ pub(crate) fn warn(model: &Model, normal: &Normal, out: &mut Diagnostics) {
         let name = process.name;
         let span = model.archetypes[process.archetype.index()].span;
         out.push(
-            Diagnostic::warning(
+            Diagnostic::error(
                 "undeployed-process",
                 span,
                 format!("the process `{name}` does not run on any node"),
