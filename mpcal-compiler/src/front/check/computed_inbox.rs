@@ -1,4 +1,4 @@
-//! The lint `computed-inbox`: a process reads a link at a computed index, and the inbox may be on another node.
+//! The lint `computed-inbox`: a process reads a link at a computed index, so all readers of the link must share a node.
 //!
 //! The only reader of a link has all its inboxes, so it may compute any index. Other readers have the inboxes that
 //! match the fixed components of a tuple, unless those of two processes overlap.
@@ -34,12 +34,12 @@ pub(crate) fn warn_computed_inboxes(model: &Model, normal: &Normal, out: &mut Di
             }
 
             let message = format!(
-                "this inbox of `{}` may be on another node",
+                "all readers of `{}` must share a node",
                 model.variable(global).name
             );
             out.push(
                 Diagnostic::warning("computed-inbox", index.span, message)
-                    .because("a node must know its inboxes when it starts, but the process computes an index later")
+                    .because("the process computes this index while it runs, so its node needs every inbox")
                     .and(rival.process.span, "another process of this declaration also reads the link")
                     .help("make `self` a component of the index, as in `<<self, shard>>`, or give the reader its own link"),
             );

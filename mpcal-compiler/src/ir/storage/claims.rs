@@ -45,9 +45,9 @@ impl<'m> ProcessStorage<'m> {
             let mut users = Self::parameters_over(all, global);
             let entries = parameter.keys(&self.fixed).map(Part::Entries);
 
-            if parameter.computed_inbox(&self.fixed).is_some()
-                && self.other_reader(all, global).is_none()
-            {
+            let has_all_inboxes = parameter.computed_inbox(&self.fixed).is_some()
+                && (parameter.inbox_patterns().is_none() || self.other_reader(all, global).is_none());
+            if has_all_inboxes {
                 claims.push(Claim {
                     global,
                     part: Part::AllInboxes,

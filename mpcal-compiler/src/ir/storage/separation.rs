@@ -1,8 +1,7 @@
 //! The test that decides whether a link's inboxes are placed by the [patterns](InboxPattern) of its readers.
 //!
-//! Two processes whose patterns match one inbox must share a node, even if only one of them ever reads it. Release 0.1.4
-//! knew no patterns, and runs such processes on separate nodes. A link whose patterns evidently overlap therefore keeps
-//! the placement of that release, and the warning `computed-inbox`.
+//! Two processes whose patterns match one inbox must share a node, even if only one of them ever reads it. A link whose
+//! patterns evidently overlap is therefore treated like one without patterns, and gets the warning `computed-inbox`.
 //!
 //! The test compares expressions, not their values, so it takes `<<sender, Desk>>` and `<<sender, self>>` to differ.
 

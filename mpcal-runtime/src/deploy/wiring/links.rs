@@ -194,6 +194,13 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         self
     }
 
+    /// Declares that the process needs every inbox in the [domain](Self::domain), so that the link's other readers must
+    /// share its node.
+    pub fn all_inboxes(mut self) -> Self {
+        self.usage.keys = Some(self.usage.domain.clone());
+        self
+    }
+
     /// Declares that the process reads the inboxes in the [domain](Self::domain) whose indices are tuples with the given
     /// `components`. `None` matches any value. The process cannot use a pattern that has no value without failing.
     pub fn matching(mut self, components: impl FnOnce() -> Eval<Vec<Option<Value>>>) -> Self {

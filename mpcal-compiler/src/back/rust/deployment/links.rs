@@ -60,7 +60,8 @@ impl Emitter<'_> {
             calls.collect::<Option<Vec<_>>>()
         });
         let Some(mut calls) = calls else {
-            return Some(quote!(anywhere().));
+            let claim = rival.map(|_| quote!(all_inboxes().));
+            return Some(quote!(anywhere().#claim));
         };
 
         let mut seen = HashSet::new();
