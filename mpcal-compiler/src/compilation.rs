@@ -15,6 +15,7 @@
 //!    field whose resource must implement the marker trait `Inbox`, and `back::rust::steps` emits calls such as
 //!    `self.network.read(section, &self.id)?`.
 
+mod assumptions;
 #[cfg(feature = "interpret")]
 mod contracts;
 mod crash_assumptions;
@@ -301,7 +302,9 @@ impl Compilation {
         let results = [
             Some(&self.parsed.diagnostics),
             self.resolved.get().map(|a| &a.diagnostics),
-            self.resolved.get().and_then(|a| Some(&a.value.as_ref()?.ignored_annotations)),
+            self.resolved
+                .get()
+                .and_then(|a| Some(&a.value.as_ref()?.ignored_annotations)),
             self.normal.get().map(|a| &a.diagnostics),
             self.specialized.get().map(|a| &a.diagnostics),
             self.typed.get().map(|a| &a.diagnostics),
@@ -429,7 +432,7 @@ impl Compilation {
     #[must_use]
     pub fn typed(&self) -> Option<&TypedModel> {
         self.memoize(&self.typed, |out| {
-            self.infer(self.specialized()?.clone(), out)
+            self.infer_with_inherited(self.specialized()?, out)
         })
         .ok()
     }
@@ -771,7 +774,11 @@ impl Compilation {
                 &durable_markers,
                 &parsed.libraries,
             );
-            Some(ResolvedModel { file, model, ignored_annotations })
+            Some(ResolvedModel {
+                file,
+                model,
+                ignored_annotations,
+            })
         })
     }
 

@@ -92,3 +92,29 @@ pub fn assume(condition: bool, text: &str) -> Eval<()> {
         Err(EvalError(format!("the constants violate {text}")))
     }
 }
+
+/// Stands in for an `ASSUME` that only the model checker can evaluate. `text` identifies the assumption, and `name` a
+/// constant that it mentions.
+///
+/// # Errors
+/// Fails unless the constant's `value` is the `configured` one, for which the checker evaluates the assumption.
+pub fn assume_configured<T: Data>(
+    value: &T,
+    configured: Option<T>,
+    name: &str,
+    text: &str,
+) -> Eval<()> {
+    let remedy = match configured {
+        Some(configured) if configured == *value => return Ok(()),
+        Some(configured) => format!(
+            "the model's configuration has {}; change it there, verify the model and rebuild",
+            configured.to_value()
+        ),
+        None => "give it that value in the model's configuration, verify the model and rebuild"
+            .to_owned(),
+    };
+    Err(EvalError(format!(
+        "`{name}` is {}, but only the model checker can evaluate {text}: {remedy}",
+        value.to_value()
+    )))
+}

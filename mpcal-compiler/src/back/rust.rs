@@ -23,6 +23,7 @@
 mod accesses;
 mod analysis;
 mod archetype;
+mod assumptions;
 mod attributes;
 mod choices;
 mod code;

@@ -4,7 +4,9 @@
 
 use super::Compilation;
 use crate::back::rust::implies_deployment;
-use crate::front::check::{check_calls, check_early_exits, check_plain_processes, check_request_indices};
+use crate::front::check::{
+    check_calls, check_early_exits, check_plain_processes, check_request_indices,
+};
 use crate::ir::trees::Trees;
 use crate::middle::environment::check_answers_in_one_step;
 

@@ -38,9 +38,7 @@ impl Compilation {
         let configuration = self.sources.files().find(|file| Some(&file.path) == path);
 
         let in_model = annotated_count(self.sources.model());
-        configuration
-            .and_then(annotated_count)
-            .or(in_model)
+        configuration.and_then(annotated_count).or(in_model)
     }
 
     /// Warns of the crashes that a check of the model leaves out.

@@ -42,6 +42,8 @@ pub(crate) struct Libraries {
     pub(crate) references: Vec<(Span, Span)>,
     /// The `@durable` markers that took effect.
     pub(crate) durable_markers: Vec<Span>,
+    /// The conditions of the imported assumptions that are below the block of their library.
+    late_assumptions: Vec<Span>,
     pub(crate) hints: Hints,
 }
 
@@ -108,6 +110,7 @@ pub(crate) fn link(
     libraries.hints = Hints::new(&importer, &globals);
     let headers = libraries.files.iter().flat_map(|(module, _)| &module.name);
     importer.block.linkage.modules = headers.map(|name| name.span).collect();
+    importer.block.linkage.late_assumptions = libraries.late_assumptions.clone();
 
     let mut printer = text::Printer::new(sources);
     let mut built_in = Module::default();
@@ -184,7 +187,7 @@ impl Linker<'_> {
 
         let scope = importer.scope(import.whole);
         let arguments = self.arguments(&library, from, &scope)?;
-        self.warn_unchecked_assumptions(&mut library, from, &arguments);
+        self.select_late_assumptions(&mut library, from, &arguments);
         let omitted = self.select_definitions(&mut library, import, from, &arguments, &scope);
         importer.omitted.extend(omitted);
         let renaming = substitution::apply(&mut library, import, arguments, &scope);

@@ -209,7 +209,7 @@ pub(crate) fn resolve(
     cx.declare_constants();
     cx.find_overrides(properties.is_some());
     cx.block(block);
-    cx.assumptions();
+    cx.assumptions(&block.linkage.late_assumptions);
 
     cx.replace_used();
     match properties {
@@ -265,8 +265,9 @@ impl<'a> ModelBuilder<'a, '_> {
         }
     }
 
-    /// Adds the assumptions of the extended modules, and then those of the model's module.
-    fn assumptions(&mut self) {
+    /// Adds the assumptions of the extended modules, and then those of the model's module. The `late` ones are from below
+    /// the block of a library, and count as inherited.
+    fn assumptions(&mut self, late: &[Span]) {
         let root = self.module;
         let extended = self.program().modules[root].extended.clone();
         for module in extended.into_iter().chain([root]) {
@@ -282,7 +283,8 @@ impl<'a> ModelBuilder<'a, '_> {
                 let mut e = self.expr(assumption);
                 let is_valid = self.out.len() == before;
 
-                if is_valid && module == root && !self.uses_supplement(&e) {
+                let is_own = module == root && !late.contains(&assumption.span);
+                if is_valid && is_own && !self.uses_supplement(&e) {
                     self.model.assumes.push(e);
                 } else if is_valid {
                     self.model.extended_assumes.push(e);
@@ -299,7 +301,7 @@ impl<'a> ModelBuilder<'a, '_> {
     }
 
     /// Returns `true` if `assumption` needs a [supplement](community::is_supplement) or an operator of the checker.
-    /// Nodes leave it to the checker, because it would change the types and the checks of a released program.
+    /// It counts as inherited, so that it cannot change the model's types.
     fn uses_supplement(&self, assumption: &Expr) -> bool {
         let mut is_found = false;
         production::walk(&self.model, vec![assumption], &mut |e, pending| {

@@ -138,6 +138,33 @@ pub(crate) fn roots<'m>(model: &'m Model, normal: &'m Normal) -> Vec<&'m Expr> {
     exprs
 }
 
+/// Returns the outermost expressions of the whole algorithm, including those that only the checker evaluates.
+pub(crate) fn algorithm<'m>(model: &'m Model, normal: &'m Normal) -> Vec<&'m Expr> {
+    let mut exprs = Vec::new();
+    exprs.extend(
+        model
+            .variables
+            .iter()
+            .filter_map(|it| expression(&it.initial)),
+    );
+    for process in &model.processes {
+        exprs.extend(expression(&process.selves));
+        for argument in &process.arguments {
+            if let Argument::Value(e) = argument {
+                exprs.push(e);
+            }
+        }
+    }
+
+    for section in normal.sections() {
+        section.block.each_expr(&mut |e| exprs.push(e));
+    }
+    for step in normal.mapping_macros.iter().flat_map(|body| body.steps()) {
+        step.each(&mut |step| step.each_expr(&mut |e| exprs.push(e)));
+    }
+    exprs
+}
+
 /// Returns `true` if `process` is not an instance. Its implicit archetype is then declared by the process's own name.
 pub(crate) fn is_plain(model: &Model, process: &Process) -> bool {
     let archetype = &model.archetypes[process.archetype.index()];
@@ -150,5 +177,13 @@ pub(crate) fn expression(initial: &Initial) -> Option<&Expr> {
     match initial {
         Initial::Value(e) | Initial::Element(e) => Some(e),
         Initial::None => None,
+    }
+}
+
+/// Returns the operands of a possibly nested conjunction, or `e` itself if it is not a conjunction.
+pub(crate) fn conjuncts(e: &Expr) -> Vec<&Expr> {
+    match &e.kind {
+        ExprKind::And(operands) => operands.iter().flat_map(conjuncts).collect(),
+        _ => vec![e],
     }
 }

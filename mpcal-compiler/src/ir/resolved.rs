@@ -113,7 +113,8 @@ pub struct Model {
     pub assumes: Vec<Expr>,
     /// The `ASSUME` statements that the model inherits through `EXTENDS`, which the model checker evaluates. A
     /// statement is included only if it mentions nothing but constants and operators. The module's own statements are
-    /// here too if they use a built-in module such as `Graphs` or `IOUtils`.
+    /// here too if they use a built-in module such as `Graphs` or `IOUtils`, and so are those below a library's block.
+    /// They have no types. Inference moves to `assumes` the parts that change no type.
     pub extended_assumes: Vec<Expr>,
     /// The properties to check, or `None` if the model was resolved without properties.
     pub questions: Option<PropertySet>,

@@ -9,9 +9,9 @@ use crate::base::source::Span;
 use crate::front::resolve::inner_mut;
 use crate::ir::history::HistorySlice;
 use crate::ir::normal::{End, Normal};
-use crate::ir::production::expression;
+use crate::ir::production;
 use crate::ir::resolved::dependencies::referenced_operators;
-use crate::ir::resolved::{Argument, ExprKind, Initial, Model, OperatorId, StmtKind, VariableId};
+use crate::ir::resolved::{ExprKind, Initial, Model, OperatorId, StmtKind, VariableId};
 use crate::ir::trees::Trees;
 
 pub(crate) fn erase_history(Trees { model, normal }: &mut Trees) {
@@ -72,27 +72,7 @@ fn roots(model: &Model, normal: &Normal) -> Vec<OperatorId> {
         .iter()
         .chain(&model.extended_assumes)
         .collect();
-    exprs.extend(
-        model
-            .variables
-            .iter()
-            .filter_map(|it| expression(&it.initial)),
-    );
-    for process in &model.processes {
-        exprs.extend(expression(&process.selves));
-        for argument in &process.arguments {
-            if let Argument::Value(e) = argument {
-                exprs.push(e);
-            }
-        }
-    }
-
-    for section in normal.sections() {
-        section.block.each_expr(&mut |e| exprs.push(e));
-    }
-    for step in normal.mapping_macros.iter().flat_map(|body| body.steps()) {
-        step.each(&mut |step| step.each_expr(&mut |e| exprs.push(e)));
-    }
+    exprs.extend(production::algorithm(model, normal));
 
     let mut found: Vec<_> = exprs.into_iter().flat_map(referenced_operators).collect();
     found.extend(model.constants.iter().filter_map(|it| it.replaced));

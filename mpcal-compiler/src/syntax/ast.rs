@@ -409,6 +409,8 @@ pub(crate) struct Linkage {
     pub definitions: Vec<(u32, MappedText)>,
     /// The condition of each copied assumption, with the position of its `import`.
     pub assumptions: Vec<(u32, Span)>,
+    /// The conditions among them that are below the block of their library.
+    pub late_assumptions: Vec<Span>,
     /// The declaration of each constant of a library, with the name that replaces it and inherits its annotations.
     pub parameters: Vec<(Span, Symbol)>,
 }

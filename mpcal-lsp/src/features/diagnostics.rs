@@ -39,9 +39,9 @@ pub(crate) fn compute(snapshot: &Snapshot) -> Option<BTreeMap<String, Vec<Diagno
             |c| c.normal().is_some(),
             Compilation::is_translatable,
             |c| {
- c.check_nodes();
- c.rust().is_some()
-},
+                c.check_nodes();
+                c.rust().is_some()
+            },
         ];
         for stage in stages {
             if snapshot.is_outdated() {

@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
-use super::code::{Code, Scope};
+use super::code::Code;
 use super::expression::rust;
 use super::names::ident;
 use super::output::EmittedOperator;
 use super::{Emitter, production};
 use crate::base::fresh_name::fresh_snake_name;
 use crate::ir::normal::Normal;
-use crate::ir::resolved::{Constant, ConstantId, Expr, ExprKind, Literal, Model};
+use crate::ir::resolved::{Constant, ConstantId, Literal, Model};
 use crate::ir::types::Type;
 
 /// A constant that has a field in `Constants`.
@@ -112,7 +112,7 @@ impl<'m> Emitter<'m> {
     /// operators that have been used are included.
     pub(super) fn constants(&self) -> TokenStream {
         let fields = self.constant_fields();
-        let check = self.assumptions(self.model.assumes.iter());
+        let check = self.all_assumptions(&fields);
         let checked = self.checked_constructor(&fields);
         let production = self.production_items(&fields);
         let (names, types): (Vec<_>, Vec<_>) =
@@ -216,23 +216,7 @@ impl<'m> Emitter<'m> {
             let value = self.checker_only_value(field);
             quote!(#name: #value)
         });
-        let is_production = |e: &&Expr| {
-            let mentioned = production::constants_of(self.written.0, vec![*e]);
-            let missing = checker_only
-                .iter()
-                .find(|field| mentioned.contains(&field.id));
-            if let Some(field) = missing {
-                self.warn_if_ids_are_unchecked(e, field.constant);
-            }
-            missing.is_none()
-        };
-        let tests = self.assumptions(
-            self.model
-                .assumes
-                .iter()
-                .flat_map(conjuncts)
-                .filter(is_production),
-        );
+        let tests = self.production_assumptions(fields, &used);
         // Serde implements `Serialize` only for short tuples, so these nest. Nesting does not change the encoding.
         let mut hashed: Vec<_> = used
             .iter()
@@ -252,7 +236,7 @@ impl<'m> Emitter<'m> {
                 Self { #(#names,)* #(#defaults,)* }
             }
 
-            /// Checks the parts of each `ASSUME` that mention no checker-only constant.
+            /// Checks the parts of each `ASSUME` that are about the constants that production uses.
             pub fn #check(&self) -> rt::Eval<()> { #tests }
 
             /// Returns a fingerprint of the model and of the constants that production uses.
@@ -346,42 +330,7 @@ impl<'m> Emitter<'m> {
             (false, _) => tokens,
         }
     }
-
-    /// Generates the body of a method that evaluates each of `assumptions` that can be compiled to Rust.
-    fn assumptions<'e>(&self, assumptions: impl Iterator<Item = &'e Expr>) -> TokenStream {
-        let mut tests = Vec::new();
-        for e in assumptions {
-            let scope = Scope::of_constants(rust!(self));
-            let (test, report) = self.attempt(|| self.owned(e, &Type::Bool, &scope));
-            let can_run = report.problems.is_empty() && report.reused_failure.is_none();
-
-            // An assumption that cannot be compiled is skipped without a diagnostic and left to TLC, unless it
-            // is about an open set, whose real ids no check has seen.
-            let is_required = self.mentions_open_set(e);
-            if is_required {
-                self.keep(report);
-            }
-            if can_run || is_required {
-                let message = format!(
-                    "ASSUME {} ({})",
-                    self.source.slice(e.span),
-                    self.location(e.span)
-                );
-                tests.push(quote!(rt::assume(#test, #message)));
-            }
-        }
-        let last = tests.pop().unwrap_or(quote!(Ok(())));
-        quote!(#(#tests?;)* #last)
-    }
 }
 
 /// The length of the longest tuple that serde can serialize.
 const MAX_SERDE_TUPLE: usize = 16;
-
-/// Returns the operands of a possibly nested conjunction, or `e` itself if it is not a conjunction.
-fn conjuncts(e: &Expr) -> Vec<&Expr> {
-    match &e.kind {
-        ExprKind::And(operands) => operands.iter().flat_map(conjuncts).collect(),
-        _ => vec![e],
-    }
-}

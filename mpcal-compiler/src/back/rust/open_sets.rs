@@ -3,10 +3,9 @@
 use super::Emitter;
 use super::code::{Code, Scope};
 use super::expression::{Precedence, Rust, rust};
-use crate::base::diagnostic::Diagnostic;
 use crate::base::operators::{Op, Operator};
 use crate::ir::production::constants_of;
-use crate::ir::resolved::{Constant, Expr, ExprKind};
+use crate::ir::resolved::{Expr, ExprKind};
 use crate::ir::types::Type;
 
 impl Emitter<'_> {
@@ -14,19 +13,6 @@ impl Emitter<'_> {
     pub(super) fn mentions_open_set(&self, e: &Expr) -> bool {
         let mut sets = self.model.open_sets.iter();
         sets.any(|set| constants_of(self.model, vec![e]).contains(set))
-    }
-
-    /// Warns if `assumption`, which nodes skip because of the checker-only `constant`, is about an open set.
-    pub(super) fn warn_if_ids_are_unchecked(&self, assumption: &Expr, constant: &Constant) {
-        if !self.mentions_open_set(assumption) {
-            return;
-        }
-
-        let message = "a joining node does not check this assumption";
-        let warning = Diagnostic::warning("open-set", assumption.span, message)
-            .because(format!("nodes have no value for `{}`, which only the checker uses", constant.name))
-            .help("write its value here; if the assumption only bounds the check, make it an invariant");
-        self.report(warning);
     }
 
     /// Generates `a \subseteq b` if `op` is that operator and `a` mentions an open set. `b` may be infinite.

@@ -9,7 +9,12 @@ use crate::ir::resolved::{Argument, Initial, Model, Process, VariableId};
 use crate::ir::storage::ProcessStorage;
 use crate::ir::storage::termination::last_section;
 
-pub(crate) fn check_early_exits(model: &Model, normal: &Normal, is_deployed: bool, out: &mut Diagnostics) {
+pub(crate) fn check_early_exits(
+    model: &Model,
+    normal: &Normal,
+    is_deployed: bool,
+    out: &mut Diagnostics,
+) {
     for process in &model.processes {
         for (argument, mapping) in process.arguments.iter().zip(&process.mappings) {
             let (Argument::Ref(global, _, span), Some(mapping)) = (argument, mapping) else {

@@ -69,21 +69,6 @@ pub(crate) fn check_open_sets(
         }
     }
     check_enumeration(model, normal, &partitioned, out);
-    warn_extended_assumptions(model, out);
-}
-
-/// Warns of each assumption about an open set in an extended module, for which no code is generated.
-fn warn_extended_assumptions(model: &Model, out: &mut Diagnostics) {
-    for assumption in &model.extended_assumes {
-        if !mentions(model, vec![assumption]).is_empty() {
-            let message = "a joining node does not check this assumption";
-            out.push(
-                Diagnostic::warning(CODE, assumption.span, message)
-                    .because("it is in an extended module")
-                    .help("move it to the model's own module"),
-            );
-        }
-    }
 }
 
 fn uses<'s>(model: &'s Model, instance: &'s ProcessStorage<'s>) -> impl Iterator<Item = Use<'s>> {

@@ -7,7 +7,12 @@ use crate::ir::resolved::Model;
 use crate::ir::standard::Kind;
 use crate::ir::storage::{ProcessStorage, uses};
 
-pub(crate) fn check_request_indices(sources: &Sources, model: &Model, normal: &Normal, out: &mut Diagnostics) {
+pub(crate) fn check_request_indices(
+    sources: &Sources,
+    model: &Model,
+    normal: &Normal,
+    out: &mut Diagnostics,
+) {
     let mut mappings = model.mapping_macros.iter();
     if mappings.all(|mapping| mapping.kind() != Some(Kind::Requests)) {
         return;
@@ -16,9 +21,11 @@ pub(crate) fn check_request_indices(sources: &Sources, model: &Model, normal: &N
     for storage in ProcessStorage::of_instances(model, normal) {
         for requests in storage.mapped_via(Kind::Requests) {
             let accesses = requests.accesses.iter();
-            let further = accesses.flat_map(|access| access.indices.iter().zip(&requests.accesses[0].indices))
+            let further = accesses
+                .flat_map(|access| access.indices.iter().zip(&requests.accesses[0].indices))
                 .find(|(index, first)| {
-                    sources.slice(index.span) != sources.slice(first.span) || !uses::is_fixed(index, &storage.fixed)
+                    sources.slice(index.span) != sources.slice(first.span)
+                        || !uses::is_fixed(index, &storage.fixed)
                 });
             let Some((index, _)) = further else { continue };
 

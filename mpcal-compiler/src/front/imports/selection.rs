@@ -116,8 +116,9 @@ impl Linker<'_> {
         Some(())
     }
 
-    /// Warns of each assumption below the block, unless it concerns only constants that have no argument.
-    pub(super) fn warn_unchecked_assumptions(
+    /// Adds the assumptions below the block to the library's units. One that needs a name which is not imported is an
+    /// error if it mentions an argument, and otherwise concerns only the library's own model.
+    pub(super) fn select_late_assumptions(
         &mut self,
         library: &mut Library,
         from: &ImportSource,
@@ -135,20 +136,38 @@ impl Linker<'_> {
                 || arguments.iter().any(|it| it.constant.text == *name)
         };
 
+        let mut selected = Vec::new();
         for unit in &mut library.private_units {
             let Unit::Assume(condition) = unit else {
                 continue;
             };
-
+            let span = condition.span;
             let names = uses.closure(Occurrences::of(condition).free());
-            if names.keys().any(is_supplied) || !names.keys().any(|it| parameters.contains(it)) {
-                let message = "this assumption is not checked for the import";
-                self.out.push(Diagnostic::warning("import-parameter", condition.span, message)
-.because("it is below the library's block")
-.and(from.module.span, "the library is imported here")
-.help("move it above the block, or into a test module that extends the library"));
+
+            let is_missing = |name: &&Symbol| {
+                library.private.contains_key(*name)
+                    || (parameters.contains(*name) && !is_supplied(name))
+            };
+            if let Some(name) = names.keys().find(is_missing) {
+                if !names.keys().any(is_supplied) {
+                    continue;
+                }
+                let message = "this assumption cannot be checked for the import";
+                let error = Diagnostic::error("import-parameter", span, message)
+                    .because(format!(
+                        "it needs `{name}`, which the importer does not have"
+                    ))
+                    .and(from.module.span, "the library is imported here");
+                let help = format!(
+                    "move it and `{name}` above the block, or into a test module that extends the library"
+                );
+                self.out.push(error.help(help));
+            } else {
+                self.libraries.late_assumptions.push(span);
+                selected.push(unit.clone());
             }
         }
+        library.units.extend(selected);
     }
 
     /// Removes the definitions that depend on a constant without an argument, or on the library's own model. Reports

@@ -46,7 +46,8 @@ impl<'m> ProcessStorage<'m> {
             let entries = parameter.keys(&self.fixed).map(Part::Entries);
 
             let has_all_inboxes = parameter.computed_inbox(&self.fixed).is_some()
-                && (parameter.inbox_patterns().is_none() || self.other_reader(all, global).is_none());
+                && (parameter.inbox_patterns().is_none()
+                    || self.other_reader(all, global).is_none());
             if has_all_inboxes {
                 claims.push(Claim {
                     global,

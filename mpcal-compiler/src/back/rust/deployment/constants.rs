@@ -115,14 +115,20 @@ impl Emitter<'_> {
             .then(|| quote!(const PLACEHOLDERS: &'static [&'static str] = &[#(#names),*];))
     }
 
-    /// Generates `operator` as a value of the constant `id`. Returns `None` if it cannot be compiled, as `Nat` cannot.
-    fn replacement(&self, id: ConstantId, operator: OperatorId) -> Option<Rust> {
+    /// Generates `operator` as a value of the constant `id`, given the other `constants`. Returns `None` if it cannot be
+    /// compiled, as `Nat` cannot.
+    pub(in crate::back::rust) fn replacement(
+        &self,
+        id: ConstantId,
+        operator: OperatorId,
+        constants: Rust,
+    ) -> Option<Rust> {
         let generate = || {
             let code = if let Some(Tag::Model(name)) = self.model.tag_of(operator) {
                 let name = &*name;
                 Code::owned(rust!(rt::Atom::literal(#name)), Type::Atom)
             } else {
-                self.call(operator, &[], &Scope::of_constants(rust!(constants)))
+                self.call(operator, &[], &Scope::of_constants(constants))
             };
             self.coerce(code, &self.types.constants[id.index()])
                 .into_owned()
@@ -195,7 +201,7 @@ impl<'m> Derivations<'_, 'm> {
             }
         }
 
-        let value = self.emitter.replacement(id, operator)?;
+        let value = self.emitter.replacement(id, operator, rust!(constants))?;
         Some(Derivation { id, value, needs })
     }
 

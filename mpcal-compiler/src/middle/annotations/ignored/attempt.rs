@@ -245,7 +245,8 @@ impl<'s> Attempt<'s> {
         } else if self.keyword.fixed_word().is_some() && !self.mention.after.starts_with(example) {
             warning.because(format!("the annotation is spelt `@{name}{example}`"))
         } else if self.is(&CRASHES) {
-            warning.because("only one number from 0 to 255 counts, in the model or its configuration")
+            warning
+                .because("only one number from 0 to 255 counts, in the model or its configuration")
         } else if is_boxed && self.keyword.read(self.mention).is_none() {
             warning.because("this annotation does not apply in a boxed comment")
         } else {
