@@ -126,6 +126,18 @@ fn each_clause_of_a_library_is_checked() {
 }
 
 #[test]
+fn a_generated_node_may_not_exit_while_others_need_it() {
+    let ends = ("while (TRUE)", "while (count = 0)");
+    let resource = (
+        "  mapping macro Log",
+        "  \\* @resource: logs::Log;\n  mapping macro Log",
+    );
+    for command in ["check M.tla", "verify M.tla"] {
+        project(LOG, &[ends, resource]).expect(command, 1, "error[early-exit]");
+    }
+}
+
+#[test]
 fn a_librarys_resource_goes_to_one_mapped_parameter() {
     let resource = (
         "  mapping macro Log",
@@ -207,14 +219,14 @@ fn a_build_reports_an_initial_value_that_nodes_ignore() {
     let warnings = |edits: &[(&str, &str)]| {
         let model = project(LOG, edits);
         let compiled = mpcal_build::Config::new().compile_file(model.path("M.tla"));
-        compiled.unwrap().warnings
+        compiled.map_or_else(|error| error.to_string(), |compiled| compiled.warnings)
     };
     let seeded = ("Empty(Ids)", "[Empty(Ids) EXCEPT ![2] = <<7>>]");
     let unconfigured = ("ASSUME TRUE", "CONSTANT Other");
     let widened = ("(Ids)", r"(Ids \cup Other)");
 
     assert!(warnings(&[seeded]).contains("contract-violation"));
-    assert!(warnings(&[seeded, unconfigured, widened]).contains("unchecked-initial-value"));
+    assert!(warnings(&[seeded, unconfigured, widened]).contains("error[unchecked-initial-value]"));
     assert!(!warnings(&[unconfigured, widened]).contains("initial value"));
 }
 
@@ -259,9 +271,9 @@ fn mistakes_in_a_contract_are_reported() {
     for (old, new, report) in cases {
         project(LOG, &[(old, new)]).expect("check M.tla", 1, report);
     }
-    project(LOG, &[("@contract", "@contract\n\\*")]).expect("check M.tla", 0, "has no clause");
+    project(LOG, &[("@contract", "@contract\n\\*")]).expect("check M.tla", 1, "has no clause");
     for marker in ["@contrct", "@contract:", "@contract\n"] {
-        project(LOG, &[("@contract", marker)]).expect("check M.tla", 0, "ignored-annotation");
+        project(LOG, &[("@contract", marker)]).expect("check M.tla", 1, "ignored-annotation");
     }
 }
 

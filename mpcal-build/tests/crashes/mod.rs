@@ -173,7 +173,7 @@ fn an_annotation_is_the_default_of_the_flag() {
 
     let annotated = MEMORY.replace("EXTENDS", "\\* @crashes: 1;\nEXTENDS");
     project(&annotated, "INVARIANT RunsOnce").expect("verify m.tla", 1, "NodeCrash");
-    project(MEMORY, "\\* @Crashes: 1;").expect("check m.tla", 0, "this annotation is ignored");
+    project(MEMORY, "\\* @Crashes: 1;").expect("check m.tla", 1, "error[ignored-annotation]");
 }
 
 #[test]

@@ -136,12 +136,12 @@ fn mistakes_in_a_library_are_reported_in_its_file() {
         ),
         (
             "\\* @durabel\narchetype A(ref x) { a: x := 1; }",
-            0,
+            1,
             "spelt `@durable`",
         ),
         (
             "\\* @resorce: a::B;\narchetype A(ref x) { a: x := 1; }",
-            0,
+            1,
             "spelt `@resource`",
         ),
     ] {
@@ -247,20 +247,20 @@ fn write_module(project: &Project, path: &str, name: &str, body: &str) {
 }
 
 #[test]
-fn an_assumption_below_the_block_is_reported() {
-    for (below, is_reported) in [
-        ("ASSUME N > 0", true),
-        ("Ok == N > Own ASSUME Ok", true),
-        ("ASSUME FALSE", true),
-        ("ASSUME Own > 0", false),
+fn an_assumption_below_the_block_is_checked_with_the_arguments() {
+    for (below, code, report) in [
+        ("ASSUME N = 0", 0, "no error was found"),
+        ("ASSUME N > 0", 1, "this assumption is false"),
+        ("ASSUME FALSE", 1, "this assumption is false"),
+        ("Ok == N > Own ASSUME Ok", 1, "error[import-parameter]"),
+        ("ASSUME Own > 0", 0, "no error was found"),
     ] {
         let project = project(["", ""], ["", "import A from L with N <- 0;"]);
         let library =
             module("L", "CONSTANTS N, Own", COPY).replace("====", &format!("{below}\n===="));
         std::fs::write(project.path("L.tla"), library).unwrap();
 
-        let report = project.expect("check M.tla", 0, "");
-        assert_eq!(report.contains("is not checked"), is_reported, "{below}");
+        project.expect("verify M.tla", code, report);
     }
 }
 
@@ -302,17 +302,12 @@ fn the_argument_for_an_open_set_is_open() {
 
 #[test]
 fn an_annotation_of_a_whole_library_must_be_repeated() {
-    for (word, message) in [
-        ("@specialize", "does not inherit"),
-        ("@crashes: 1;", "does not apply to its importer"),
-    ] {
-        let head = format!("\\* {word}\nN == 1");
-        let prose = format!("\\* `{word}`");
-        project([&head, COPY], [&prose, "import A from L;"]).expect("check M.tla", 0, message);
+    let head = "\\* @crashes: 1;\nN == 1";
+    let quoted = project([head, COPY], ["\\* `@crashes: 1;`", "import A from L;"]);
+    quoted.expect("check M.tla", 0, "does not apply to its importer");
 
-        let repeated = project([&head, COPY], [&head, "import A from L;"]);
-        assert_eq!(repeated.run("check M.tla"), (Some(0), String::new()));
-    }
+    let repeated = project([head, COPY], [head, "import A from L;"]);
+    assert_eq!(repeated.run("check M.tla"), (Some(0), String::new()));
 }
 
 #[test]
@@ -426,4 +421,34 @@ fn layers_of_libraries_cost_their_number() {
         }
     }
     project.expect("verify M.tla", 0, "no error was found");
+}
+
+#[test]
+fn a_node_evaluates_an_inherited_assumption_unless_that_changes_a_type() {
+    let rust = |assumption: &str| {
+        let model = module(
+            "M",
+            "",
+            "archetype A(ref x) { a: x := N + 1; print Label; }",
+        )
+        .replace("EXTENDS Naturals", "EXTENDS Base, TLC");
+        let base = format!(
+            "---- MODULE Base ----\nEXTENDS Naturals\nCONSTANTS N, Label\n{assumption}\n===="
+        );
+        Project::new(&[("M.tla", &model), ("Base.tla", &base)]).expect(
+            "rust M.tla",
+            0,
+            "MODEL_HASH",
+        )
+    };
+    let declarations = |rust: &str| {
+        let is_kept =
+            |line: &&str| line.contains("const MODEL_HASH") || line.contains("pub label:");
+        rust.lines().filter(is_kept).collect::<String>()
+    };
+
+    let assuming = rust("ASSUME N > 2 /\\ Label > 0");
+    assert!(assuming.contains("rt::assume(self.n > 2"), "{assuming}");
+    assert!(assuming.contains("rt::assume_configured("), "{assuming}");
+    assert_eq!(declarations(&assuming), declarations(&rust("")));
 }

@@ -47,40 +47,165 @@ fn annotated(comments: &[(&str, &str)]) -> String {
     text
 }
 
+/// Returns the report of a build, with `true` if it succeeds.
+fn build(text: &str) -> (bool, String) {
+    match Config::new().compile_text("m.tla", text, None) {
+        Ok(compiled) => (true, compiled.warnings),
+        Err(error) => (false, error.to_string()),
+    }
+}
+
 fn warnings(text: &str) -> String {
-    Config::new()
-        .compile_text("m.tla", text, None)
-        .unwrap()
-        .warnings
+    let (is_built, report) = build(text);
+    assert!(is_built, "{text}\n{report}");
+    report
 }
 
 #[test]
-fn an_ignored_annotation_is_reported_once() {
+fn an_ignored_annotation_is_one_error() {
     for comment in [
         ("archetype", "Issues tokens. @durable"),
         ("archetype", "@durabel"),
         ("archetype", "@Durable"),
         ("archetype", "@ durable"),
-        ("variable", "This is @durable, so it survives."),
+        ("variable", "The count\n\\* @Durable so that it survives"),
+        ("variable", "\n(*\n * @Durable\n *)"),
         ("trailing", "the count, @durable"),
+        ("trailing", "@durable: is written to disk"),
         ("constant", "@Rust: u64;"),
         ("constant", "@rust u64"),
         ("constant", "Payloads. @rust: u64;"),
+        ("constant", "\n(*\n * @rust: u64;\n *)"),
+        ("constant", "\n(* @open *)\n(********)"),
+        ("constant", "@opne"),
         ("constant", "@typ: Int;"),
         ("constant", "@type Int;"),
         ("variable", "@type: Int; @type: Str;"),
+        ("variable", "@History: unstored;"),
+        ("variable", "@history: unstroed;"),
         ("label", "The count. @type: Int;"),
         ("header", "@typealias: id = Int;"),
         ("header", "@defualt: n = 0;"),
-        ("header", "@specialise"),
+        ("header", "@unindexd: x;"),
         ("header", "@carshes: 1;"),
+        ("header", "@crash: 1"),
+        ("header", "@crashes: many;"),
+        ("header", "@crashes: 0;\n\\* @crashes: 1;"),
     ] {
-        let report = warnings(&annotated(&[comment]));
-        assert_eq!(
-            report.matches("warning[ignored-annotation]").count(),
-            1,
-            "{comment:?}\n{report}"
+        let (is_built, report) = build(&annotated(&[comment]));
+        let count = report.matches("error[ignored-annotation]").count();
+        assert_eq!((is_built, count), (false, 1), "{comment:?}\n{report}");
+    }
+}
+
+#[test]
+fn every_command_refuses_an_ignored_annotation() {
+    let configuration = "SPECIFICATION Spec CONSTANT N = 1";
+    for (model, configuration) in [
+        (
+            annotated(&[("variable", "@Durable")]),
+            configuration.to_owned(),
+        ),
+        (
+            annotated(&[]),
+            format!("\\* @chrashes: 1;\n{configuration}"),
+        ),
+        (annotated(&[]), format!("(* @durable *)\n{configuration}")),
+    ] {
+        let project = Project::new(&[("m.tla", &model), ("m.cfg", &configuration)]);
+        for command in ["check", "rust", "verify", "verify --as-tla"] {
+            project.expect(&format!("{command} m.tla"), 1, "error[ignored-annotation]");
+        }
+    }
+}
+
+#[test]
+fn a_sentence_or_the_tag_of_another_tool_does_not_fail_a_build() {
+    for comment in [
+        ("variable", "This is @durable, so it survives."),
+        ("variable", "It could be @durable."),
+        ("header", "Only what is marked @durable\n\\* survives."),
+        (
+            "header",
+            "Only what is marked\n\\* @durable survives a crash.",
+        ),
+        ("header", "Try it with @crashes: 2 on a larger machine."),
+        ("header", "@default 3"),
+        ("header", "@resources: https://example.org/paper"),
+        ("header", "@typedef {Object} Message"),
+        ("header", "Thanks to\n\\* @owen"),
+        ("constant", "@type(\"Int\")"),
+    ] {
+        warnings(&annotated(&[comment]));
+    }
+
+    let base = "---- MODULE base ----\n(* @type: Int; *)\n(* The limit. *)\nLimit == 3\n====";
+    let model = annotated(&[]).replace("EXTENDS Naturals", "EXTENDS Naturals, base");
+    Project::new(&[("m.tla", &model), ("base.tla", base)]).expect("check m.tla", 0, "");
+}
+
+#[test]
+fn a_boxed_annotation_of_a_macro_applies() {
+    let boxes: [fn(&str) -> String; 2] = [
+        |lines| format!("(*\n * {}\n *)", lines.replace('\n', "\n * ")),
+        |lines| {
+            format!(
+                "(*****)\n(* {} *)\n(*****)",
+                lines.replace('\n', " *)\n(* ")
+            )
+        },
+    ];
+    for boxed in boxes {
+        let project = |lines: &str| {
+            let mapping =
+                "mapping macro Same { read { yield $variable; } write { yield $value; } }";
+            let model = annotated(&[])
+                .replace(
+                    "archetype A",
+                    &format!("{}\n{mapping}\narchetype A", boxed(lines)),
+                )
+                .replace("instance A(ref x)", "instance A(ref x) mapping x via Same");
+            Project::new(&[("m.tla", &model)])
+        };
+
+        project("@resource: meters::Gauge;").expect("rust m.tla", 0, "meters::Gauge");
+        project("@contract\n  indices: 1;").expect("check m.tla", 1, "write `x[_]`");
+    }
+}
+
+#[test]
+fn a_step_at_which_a_node_would_hang_fails_everything_but_the_translation() {
+    let plain = "fair process (b = 2) { start: go := TRUE; }";
+    for (code, statements, process) in [
+        ("call-in-one-step", "service := 1; print service;", ""),
+        ("answer-in-one-step", "timer := TRUE; await timer;", ""),
+        ("request-index", "print requests[1] + requests[2];", ""),
+        ("undeployed-process", "await go;", plain),
+    ] {
+        let model = format!(
+            r"---- MODULE m ----
+            EXTENDS Naturals, Sequences, TLC
+            (* --mpcal M {{
+              import Call, Requests, Timer;
+              archetype A(ref service, ref timer, ref requests[_], ref go) {{ a: {statements} }}
+              variables service = <<>>, timer = FALSE, requests = [n \in 1..2 |-> 1], go = FALSE, faults = 0;
+              fair process (p = 1) == instance A(ref service, ref timer, ref requests[_], ref go)
+                mapping service via Call(ref faults, {{1}})
+                mapping timer via Timer
+                mapping requests[_] via Requests({{1}});
+              {process}
+            }}
+            \* BEGIN PLUSCAL TRANSLATION
+            \* END PLUSCAL TRANSLATION
+            *)
+            ===="
         );
+        let project = Project::new(&[("m.tla", &model), ("m.cfg", "SPECIFICATION Spec")]);
+
+        for command in ["check", "rust", "verify", "verify --as-tla"] {
+            project.expect(&format!("{command} m.tla"), 1, &format!("error[{code}]"));
+        }
+        project.expect("pluscal --stdout m.tla", 0, "--algorithm");
     }
 }
 
@@ -148,7 +273,7 @@ fn a_plain_process_is_reported_only_if_an_instance_depends_on_it() {
         ("fair", "history := history + 1", false),
         ("fair", "assert ~go", false),
     ] {
-        let report = warnings(&format!(
+        let (is_built, report) = build(&format!(
             r"--mpcal M {{
               import ReliableLink, FailureDetector;
               archetype A(ref go, ref net[_], ref down[_], ref history) {{
@@ -163,8 +288,8 @@ fn a_plain_process_is_reported_only_if_an_instance_depends_on_it() {
             }}"
         ));
         assert_eq!(
-            report.contains("undeployed-process"),
-            is_reported,
+            (is_built, report.contains("undeployed-process")),
+            (!is_reported, is_reported),
             "{fairness} {statement}\n{report}"
         );
     }

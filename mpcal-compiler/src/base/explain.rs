@@ -60,7 +60,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "answer-in-one-step",
-        "A step accesses a resource, and then relies on a new answer from it: for example, it restarts a timer and waits for it, or it reads two requests and has a guard on the second. The model checker lets the step pick an answer that suits it, but the real step may block forever. Put a label between the two accesses.",
+        "A step accesses a resource, and then relies on a new answer from it: for example, it restarts a timer and waits for it, or it reads two requests and has a guard on the second. The model would let the step pick an answer that suits it, but the real step may block forever. Put a label between the two accesses.",
     ),
     code(
         "arity",
@@ -76,7 +76,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "call-in-one-step",
-        "A step writes a parameter that is mapped via the standard macro `Call`, and then reads it. A real call starts only after the step has committed, so its result cannot be read in the same step. The model checker does not notice this, but the running system stops with an error. Put a label between the write and the read.",
+        "A step writes a parameter that is mapped via the standard macro `Call`, and then reads it. A real call starts only after the step has committed, so its result cannot be read in the same step. The model would go on where a node stops with an error. Put a label between the write and the read.",
     ),
     code(
         "call-unsupported",
@@ -92,7 +92,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "computed-inbox",
-        "A process reads a standard link at an index that it computes while it runs, and other processes read the same link. Each inbox lives on one node, which is chosen when the cluster starts, so the read fails if the inbox is elsewhere. Read at indices that depend only on `self` and constants, or at tuples with such a component, as in `<<sender, self>>`. For a set of processes, that component must differ between them. If the tuples of two readers overlap, or one reader uses another index, a process has only the inboxes at its fixed indices or at tuples that start with `self`. The only reader of a link may use any index.",
+        "A process reads a standard link at an index that it computes while it runs, and other processes read the same link. Each inbox lives on one node, which is chosen when the cluster starts. All readers of the link must therefore share a node, and a cluster that separates them does not start. To give each its own node, read at indices that depend only on `self` and constants, or at tuples with such a component, as in `<<sender, self>>`. For a set of processes, that component must differ between them, and the tuples of two readers must not overlap. The only reader of a link may use any index.",
     ),
     code(
         "configuration",
@@ -136,7 +136,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "early-exit",
-        "A process can reach `Done`, but the contract of one of its mapping macros says `exit: stay`. A node exits when its processes have terminated, and takes its part of the resource with it. A replicated log, for example, stops once it has no majority, whereas its macro goes on. Keep the process running, for example in a `while (TRUE)` loop that reads the resource.",
+        "A process can reach `Done`, but the contract of one of its mapping macros says `exit: stay`. A node exits when its processes have terminated, and takes its part of the resource with it. A replicated log, for example, stops once it has no majority, whereas its macro goes on. Keep the process running, for example in a `while (TRUE)` loop that reads the resource. This is an error if the model has a `deployment()`, and a warning if your program starts its own nodes.",
     ),
     code(
         "edition",
@@ -164,7 +164,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "ignored-annotation",
-        "A comment looks like an annotation, but has no effect. The word is misspelt or in another case, lacks its `:`, stands inside a sentence, or is not directly above a declaration that it can apply to. A variable whose `@durable` is ignored loses its value in a crash. Write the annotation in a comment on its own line, such as `\\* @durable` or `\\* @type: Int;`. To mention an annotation in prose, put it in backticks.",
+        "A comment looks like an annotation, but has no effect. The word is misspelt or in another case, lacks its `:`, follows other words, or is not directly above a declaration that it can apply to. A variable whose `@durable` was ignored would lose its value in a crash. Write the annotation in a comment on its own line, such as `\\* @durable` or `\\* @type: Int;`. To mention an annotation in prose, put it in backticks. This is only a warning for a mention inside a sentence, for one that may be another tool's tag, and for an annotation of another module that does not apply to this model.",
     ),
     code(
         "ignored-fairness",
@@ -176,7 +176,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "import-parameter",
-        "The arguments of an `import` do not match the constants of its library. Each constant that the imported items use needs a value: either `with Name <- value`, or a constant or definition of the same name in the importing module. The value must take as many arguments as the constant, and must be defined before the `import`. As a warning, this code reports an assumption below the library's block, which is not checked with the arguments.",
+        "The arguments of an `import` do not match the constants of its library. Each constant that the imported items use needs a value: either `with Name <- value`, or a constant or definition of the same name in the importing module. The value must take as many arguments as the constant, and must be defined before the `import`. An assumption about an argument may not need a definition below the library's block, which is not imported.",
     ),
     code(
         "impossible-label",
@@ -300,7 +300,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "open-set",
-        "The model uses a set with the annotation `@open` in a way that nodes cannot run. Members of that set join and leave a running cluster, each with a node of its own, so no node knows the set. Archetypes may not mention it, not even in a membership test. A variable without a mapping macro may have an entry for each member, if every process uses only the entry at `self`. Members share no variable, use only links that may lose messages, read only their own inboxes, and neither have nor are watched by failure detectors. As a warning, this code reports a configuration with too few members for one to leave, and an assumption about the set that a joining node cannot check. Mapping macros, their arguments, plain processes and properties may use the set freely.",
+        "The model uses a set with the annotation `@open` in a way that nodes cannot run. Members of that set join and leave a running cluster, each with a node of its own, so no node knows the set. Archetypes may not mention it, not even in a membership test. A variable without a mapping macro may have an entry for each member, if every process uses only the entry at `self`. Members share no variable, use only links that may lose messages, read only their own inboxes, and neither have nor are watched by failure detectors. A joining node must be able to evaluate each assumption about the set. As a warning, this code reports a configuration with too few members for one to leave. Mapping macros, their arguments, plain processes and properties may use the set freely.",
     ),
     code(
         "operator-precedence",

@@ -74,3 +74,26 @@ fn nodes_compare_only_the_constants_that_production_uses() {
         Identity::new(hash, &(5i64, 100i64, 7i64, 2i64))
     );
 }
+
+mod bounds {
+    mpcal_runtime::include_model!("bounds");
+}
+
+#[test]
+fn a_node_skips_no_assumption_about_its_constants() {
+    let check = |pairs, size| bounds::Constants::for_production(pairs, size).check_production();
+    assert_eq!(check(3, 5), Ok(()));
+
+    for (pairs, size, part) in [
+        (
+            4,
+            1,
+            "`Pairs` is 4, but only the model checker can evaluate",
+        ),
+        (3, 0, "violate ASSUME Size > 0"),
+        (3, 6, "violate ASSUME Size <= MaxSize"),
+    ] {
+        let error = check(pairs, size).unwrap_err();
+        assert!(error.0.contains(part), "{error}");
+    }
+}

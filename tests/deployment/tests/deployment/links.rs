@@ -322,3 +322,20 @@ async fn a_durable_message_that_fails_a_step_can_be_set_aside() -> Result<()> {
     }
     Ok(())
 }
+
+mod trays {
+    mpcal_runtime::include_model!("trays");
+}
+
+#[tokio::test]
+async fn readers_that_compute_their_inboxes_share_a_node_with_all_of_them() -> Result<()> {
+    let cluster = trays::deployment().loopback(0)?;
+    assert_eq!(cluster.nodes.len(), 1);
+
+    let running = trays::deployment().start_all(&cluster).await?;
+    for (clerk, tray) in [(1, 7), (2, 7), (2, 8)] {
+        let clerk = running.process::<trays::ClerkHandle>(clerk)?;
+        assert_eq!(clerk.requests()?.call(tray, LIMIT).await?, tray);
+    }
+    Ok(())
+}
