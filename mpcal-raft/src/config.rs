@@ -21,6 +21,7 @@ pub struct Config {
     directory: PathBuf,
     addresses: Vec<(u64, String)>,
     founders: Vec<u64>,
+    assumes_new: bool,
     election_timeout: Duration,
     request_timeout: Duration,
     snapshot_bytes: u32,
@@ -43,6 +44,7 @@ pub(crate) struct Settings {
     pub directory: PathBuf,
     pub addresses: BTreeMap<i64, Address>,
     pub founders: Vec<u64>,
+    pub assumes_new: bool,
     pub election_timeout: Duration,
     pub request_timeout: Duration,
     pub snapshot_bytes: i64,
@@ -58,6 +60,7 @@ impl Config {
             directory: directory.into(),
             addresses: Vec::new(),
             founders: vec![1],
+            assumes_new: false,
             election_timeout: Duration::from_millis(500),
             request_timeout: Duration::from_secs(10),
             snapshot_bytes: 8 << 20,
@@ -68,6 +71,9 @@ impl Config {
     }
 
     /// Configures the node `id`, one of the `founders` of a cluster. Give every founder the same ids and addresses.
+    ///
+    /// A founder without data of a group may have been wiped, so it waits until every other founder runs that group and
+    /// has confirmed that it is new. See [`assume_new`](Self::assume_new) to found a group without one of them.
     ///
     /// Once the directory has data, the stored membership applies, and `founders` only supplies addresses.
     pub fn member(
@@ -94,6 +100,16 @@ impl Config {
             founders: Vec::new(),
             ..Self::member(id, directory, [(id, address)])
         }
+    }
+
+    /// States that this node has never run the groups of which it has no data, so that it founds them without waiting
+    /// for founders that are down. Each founder of the majority that runs needs this. The others can join later.
+    ///
+    /// Set it for one start only, such as from a flag. **If a majority is wiped and starts with this setting, it founds
+    /// a second, empty group** while the members with data are down. A founder that answers with data still prevents that.
+    pub fn assume_new(mut self) -> Self {
+        self.assumes_new = true;
+        self
     }
 
     /// Accepts peers on `listener`, such as a tokio `TcpListener` on `0.0.0.0`. By default, the node binds its address.
@@ -204,6 +220,7 @@ impl Config {
             directory: self.directory.clone(),
             addresses,
             founders: self.founders.clone(),
+            assumes_new: self.assumes_new,
             election_timeout,
             request_timeout: self.request_timeout,
             snapshot_bytes: self.snapshot_bytes.into(),

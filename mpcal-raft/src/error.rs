@@ -29,7 +29,7 @@ pub enum Error {
     /// The call did not complete within the [request timeout](crate::Config::request_timeout).
     #[error(
         "the request timed out, and a change may still take effect: check that a majority of the voters is running, \
-         and that this node, and any that the call names, is a reachable member with the right id and secret"
+         or every founder of a new group, and that this node, and any that the call names, is a reachable member with the right id and secret"
     )]
     TimedOut,
     /// The replica has more commands than it can complete within the request timeout. This one was not proposed, so it is

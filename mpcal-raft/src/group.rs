@@ -24,6 +24,7 @@ use crate::ledger::{Membership, Receipt};
 use crate::measure::GroupMetrics;
 use crate::model::{self, Configuration, Constants, Machine, NOBODY};
 use crate::parts::followers::Followers;
+use crate::parts::founding::AwaitedFounders;
 use crate::parts::inspection::Responders;
 use crate::parts::{retry, signal};
 use crate::pool::BlockingPool;
@@ -55,6 +56,7 @@ pub(crate) struct Group {
     pub snapshots: SnapshotState,
     pub followers: Followers,
     pub responders: Responders,
+    pub awaited_founders: AwaitedFounders,
     pub metrics: GroupMetrics,
     pub apply_cost: ApplyCost,
     pub control: Control,
@@ -90,6 +92,7 @@ impl Group {
             snapshots: SnapshotState::default(),
             followers: Followers::default(),
             responders: Responders::default(),
+            awaited_founders: AwaitedFounders::default(),
             metrics: GroupMetrics::register(name, settings.id),
             apply_cost: ApplyCost::default(),
             control: Control::new(),

@@ -147,7 +147,8 @@ impl Node {
     }
 
     /// Starts this node's replica of the group `name`. Call it on every member, after each start of the node or
-    /// [stop](Self::stop_group) of the group. A new group consists of the founders in the node's [`Config`].
+    /// [stop](Self::stop_group) of the group. A new group consists of the founders in the node's [`Config`], and
+    /// serves once all of them have started it.
     ///
     /// A name has 1 to 64 lowercase letters, digits, `-` and `_`.
     ///

@@ -276,7 +276,10 @@ fn run<P: StateMachine + Clone, S: StateMachine + Clone>(
 
 async fn start<P: StateMachine>(id: u64) -> Result<Replica<P>> {
     let founders = NODES.map(|id| (id, format!("10.0.0.{id}:7000")));
+
+    // No simulated disk is wiped, and founding without a node that is down makes for more varied runs.
     let config = Config::member(id, "data", founders)
+        .assume_new()
         .snapshot_after(1024)
         .request_timeout(Duration::from_secs(3600));
     Replica::start(config).await

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use mpcal_raft::parts::applied_file::AppliedFile;
+use mpcal_raft::parts::founding::AwaitedFounders;
 use mpcal_raft::parts::heartbeat;
 use mpcal_raft::parts::link::Outbox;
 use mpcal_raft::parts::roll_call::RollCall;
@@ -31,7 +32,7 @@ use crate::consensus::roll_call::RollCallGate;
 use crate::consensus::sessions::Sessions;
 use crate::consensus::timer::ElectionTimer;
 use crate::consensus::unexpected_id::IdCheck;
-use crate::consensus::{join, keepalive, pacemaker, probes, progress};
+use crate::consensus::{founding, join, keepalive, pacemaker, probes, progress};
 use crate::defaults;
 use crate::etcd::EtcdGateway;
 use crate::gateway::{Gateway, GatewayContext};
@@ -122,7 +123,14 @@ impl Server {
         let (id, mut this_member) = identify(settings, &data, &port).await?;
         let mut origin = data.origin(id, settings, &constants)?;
 
+        // Left in a unit file, the flag would let a wiped majority found a second cluster.
         let stored = data.raft_log.load();
+        ensure!(
+            !settings.assumes_new || stored.last() == 0,
+            "--new is for a member's first start, but {} has data: remove the flag",
+            settings.data.display()
+        );
+
         let none = constants.no_configuration()?;
         let base = Some(&stored.snapshot.configuration).filter(|stored| **stored != none);
         let mut last = constants.newest(base.unwrap_or(&origin.0.configuration), &stored.log)?;
@@ -209,7 +217,9 @@ impl Server {
             link: link.clone(),
             failure: Arc::clone(&failure),
         };
-        let (screen, screening) = identity_check.screen(view, &port, settings);
+        let awaited_founders = AwaitedFounders::default();
+        let founding = founding::check(id, settings, &last, awaited_founders.clone());
+        let (screen, screening) = identity_check.screen(view, &port, founding);
         let context = InboxContext {
             screen,
             failure: Arc::clone(&failure),
@@ -231,6 +241,7 @@ impl Server {
             applied.stored,
             is_alone,
             &leader,
+            awaited_founders,
         )?;
         let (mark, publisher) = progress::open(applied, &machine, &settled);
 

@@ -7,6 +7,7 @@ mod admission;
 pub(crate) mod compaction;
 pub(crate) mod data_directory;
 pub(crate) mod fate;
+pub(crate) mod founding;
 pub(crate) mod heartbeat;
 pub(crate) mod identity;
 pub(crate) mod join;

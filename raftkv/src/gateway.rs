@@ -194,7 +194,8 @@ impl ClientConnection {
 
             // A server that waits to be added may report that it is empty.
             if !matches!(request, ClientRequest::Status) || handle.status().last > 0 {
-                handle.parts.gate.pass().await.map_err(io::Error::other)?;
+                let passed = handle.parts.gate.pass().await;
+                passed.map_err(|reason| io::Error::other(reason.into_owned()))?;
             }
             self.service.access.check(has_secret)?;
 

@@ -6,6 +6,7 @@ use mpcal_raft::parts::inspection::{self, GroupState, Inspector};
 use mpcal_raft::parts::link::Link;
 use mpcal_runtime::health::ProblemKind;
 
+use crate::consensus::{founding, members};
 use crate::handle::Handle;
 use crate::raft::Envelope;
 use crate::settings::{ConsensusSettings, Settings};
@@ -18,23 +19,28 @@ pub(crate) async fn report(
     settings: Settings,
 ) {
     let Settings { consensus, api, .. } = settings;
-    let name = |id: i64| format!("member {id:x}");
     let peers = link.peers.clone();
-    let mut inspector = Inspector::new(server.id, peers, consensus.election_timeout, name);
+    let mut inspector = Inspector::new(server.id, peers, consensus.election_timeout, members::name);
 
     inspection::report(move || {
         let configuration = server.parts.configuration.load();
+        let is_new = server.parts.raft_log.load().last() == 0;
+        let advice = advice(
+            is_new,
+            &consensus,
+            founding::explain(&server.parts.gate.awaited_founders),
+        );
         let cluster = GroupState {
             subject: "the cluster".to_owned(),
             leader: server.leader.load(),
             members: configuration.members.keys().collect(),
             voters: configuration.voters,
             responders: link.responders.clone(),
+            advice,
         };
-        let advice = advice(server.parts.raft_log.load().last() == 0, &consensus);
 
         let mut problems = server.parts.wal.problems();
-        problems.extend(inspector.inspect(link.mailboxes.status(), &[cluster], &advice));
+        problems.extend(inspector.inspect(link.mailboxes.status(), &[cluster]));
         for mut problem in server.port.config.problems(listening) {
             // Operators search the log for this word, which also marks an open client port.
             if problem.kind == ProblemKind::NoSecret {
@@ -48,19 +54,21 @@ pub(crate) async fn report(
     .await;
 }
 
-/// Returns the likely remedy for a lost quorum. `is_new` is `true` if the server has never received an entry.
-fn advice(is_new: bool, settings: &ConsensusSettings) -> String {
+/// Returns the likely remedy for a lost quorum. `is_new` is `true` if the server has never received an entry, and
+/// `wait` explains its wait for founders.
+fn advice(is_new: bool, settings: &ConsensusSettings, wait: Option<String>) -> String {
     let majority =
         "check that a majority of the voters runs, and that they and this server reach each other";
+    let remedy = wait.as_deref().unwrap_or(majority);
     let has_flags = settings
         .initial_cluster
         .iter()
         .all(|member| member.id.is_none());
     match (is_new, has_flags) {
         (false, _) => majority.to_owned(),
-        (true, false) => format!("{majority}. A new server also waits for `raftkv members --add`"),
+        (true, false) => format!("{remedy}. A new server also waits for `raftkv members --add`"),
         (true, true) => format!(
-            "{majority}. After `etcdctl member add`, move {} aside and start with `--initial-cluster-state existing`",
+            "{remedy}. After `etcdctl member add`, move {} aside and start with `--initial-cluster-state existing`",
             settings.data.display()
         ),
     }

@@ -356,10 +356,15 @@ fn metrics_count_committed_steps() {
     let mut cluster = Cluster::stopped();
     let address = format!("127.0.0.1:{}", free_port());
     let mut server = cluster.server(0);
-    server.args(["--metrics", &address]).stderr(Stdio::null());
+    server
+        .args(["--new", "--metrics", &address])
+        .stderr(Stdio::null());
     cluster.servers.start(0, &mut server);
     // With server 3 down, every quorum includes server 1, which exports the metrics.
-    cluster.run(1);
+    let mut second = cluster.server(1);
+    cluster
+        .servers
+        .start(1, second.arg("--new").stderr(Stdio::null()));
     assert_eq!(cluster.json(&["put", "key", "value"])["version"], 1);
     let mut stream = TcpStream::connect(address).expect("the server is listening");
     stream

@@ -96,8 +96,20 @@ impl Group {
     pub(crate) fn founding(&self, configuration: &Configuration) -> Founding {
         let settings = &self.settings;
         let others = configuration.voters.iter().filter(|id| **id != settings.id);
-        let addresses = others.filter_map(|id| settings.addresses.get(id).cloned());
-        Founding::new(addresses.collect(), self.evidence_file("founded"))
+
+        // The stored founders still count if the node's `Config` no longer lists them.
+        let stored_address =
+            |id: &i64| configuration.members.get(id)?.details.as_str().parse().ok();
+        let founders = others.filter_map(|id| {
+            let configured = settings.addresses.get(id).cloned();
+            Some((*id, configured.or_else(|| stored_address(id))?))
+        });
+        Founding::new(
+            founders.collect(),
+            settings.assumes_new,
+            self.awaited_founders.clone(),
+            self.evidence_file("founded"),
+        )
     }
 
     fn record_loss(&self, subject: Subject, problem: &str) -> Error {

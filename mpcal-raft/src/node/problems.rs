@@ -45,7 +45,6 @@ pub(super) async fn report(
 ) {
     let mut network = transport.map(|transport| {
         let peers = transport.peers.clone();
-        let name = |id| format!("node {id}");
         let inspector = Inspector::new(settings.id, peers, settings.election_timeout, name);
         (transport, inspector)
     });
@@ -55,7 +54,7 @@ pub(super) async fn report(
         problems.extend(failures(&watched));
         if let Some((transport, inspector)) = &mut network {
             let link = transport.mailboxes.status();
-            problems.extend(inspector.inspect(link, &groups(transport), QUORUM_ADVICE));
+            problems.extend(inspector.inspect(link, &groups(transport)));
             problems.extend(transport.problems());
         }
 
@@ -90,8 +89,24 @@ fn groups(transport: &Transport) -> Vec<GroupState> {
                 members: configuration.members.keys().collect(),
                 voters: configuration.voters,
                 responders: group.responders.clone(),
+                advice: advice(group),
             });
         }
     }
     states
+}
+
+/// Returns the remedy for a `group` that has no leader.
+fn advice(group: &Group) -> String {
+    match group.awaited_founders.describe(name) {
+        Some(founders) => format!(
+            "this node has no data of the group, and waits for {founders} to confirm that it is new: start the group on \
+             every founder. If the group has never run, `Config::assume_new` founds it with a majority"
+        ),
+        None => QUORUM_ADVICE.to_owned(),
+    }
+}
+
+fn name(id: i64) -> String {
+    format!("node {id}")
 }

@@ -14,6 +14,9 @@ pub struct Status {
     pub id: u64,
     /// The id of the leader, or `None` if the replica knows none or has stopped.
     pub leader: Option<u64>,
+    /// The founders that have yet to confirm that this empty replica is new. It founds no group until they have, or until
+    /// it restarts with [`Config::assume_new`](crate::Config::assume_new).
+    pub awaited_founders: Vec<u64>,
     /// The current Raft term.
     pub term: u64,
     /// The index of the last applied log entry. An entry can hold many commands.
@@ -39,10 +42,17 @@ impl<S> Replica<S> {
         let progress = group.progress.borrow().clone();
         let leader = group.leader.load();
         let has_leader = leader != NOBODY && group.check_running().is_ok();
+        let may_wait = group.storage.is_empty() && group.check_running().is_ok();
+        let awaited = group
+            .awaited_founders
+            .ids()
+            .into_iter()
+            .filter(|_| may_wait);
 
         Status {
             id: group.settings.id.cast_unsigned(),
             leader: has_leader.then_some(leader.cast_unsigned()),
+            awaited_founders: awaited.map(i64::cast_unsigned).collect(),
             term: group.storage.term.load().cast_unsigned(),
             applied_index: progress.applied.cast_unsigned(),
             snapshot_index: group.storage.snapshot.load().index.cast_unsigned(),

@@ -49,6 +49,8 @@ pub struct GroupState {
     pub voters: Set<i64>,
     pub members: Set<i64>,
     pub responders: Responders,
+    /// The remedy if the group has no leader.
+    pub advice: String,
 }
 
 /// The memory of one node's inspections.
@@ -85,13 +87,8 @@ impl Inspector {
         }
     }
 
-    /// Returns the problems of `groups` and their `link`. `advice` is the remedy for a lost quorum.
-    pub fn inspect(
-        &mut self,
-        mut link: LinkStatus,
-        groups: &[GroupState],
-        advice: &str,
-    ) -> Vec<Problem> {
+    /// Returns the problems of `groups` and their `link`.
+    pub fn inspect(&mut self, mut link: LinkStatus, groups: &[GroupState]) -> Vec<Problem> {
         let now = host::now();
         let mut earlier = std::mem::take(&mut self.groups);
         let mut needed = BTreeSet::new();
@@ -114,7 +111,7 @@ impl Inspector {
 
         let mut problems = link.problems(&|outbox| self.describe(peer(outbox)));
         self.add_silent_followers(groups, now, &mut problems);
-        problems.extend(self.lost_quorums(groups, now, advice));
+        problems.extend(self.lost_quorums(groups, now));
         problems
     }
 
@@ -166,7 +163,7 @@ impl Inspector {
         }
     }
 
-    fn lost_quorums(&self, groups: &[GroupState], now: Instant, advice: &str) -> Vec<Problem> {
+    fn lost_quorums(&self, groups: &[GroupState], now: Instant) -> Vec<Problem> {
         let mut leaderless = Vec::new();
         for group in groups {
             let since = self.groups[&group.subject].leaderless_since;
@@ -180,10 +177,11 @@ impl Inspector {
 
         let explain = |since: Instant, group: &GroupState| {
             format!(
-                "{} has had no leader for {} s{}; {advice}",
+                "{} has had no leader for {} s{}; {}",
                 group.subject,
                 (now - since).as_secs(),
-                self.describe_silent_voters(group, now)
+                self.describe_silent_voters(group, now),
+                group.advice
             )
         };
         let kind = ProblemKind::LostQuorum;

@@ -91,6 +91,7 @@ impl Relay {
         let committed = self.recovered.appended - outbox.len() as i64;
         self.retry(|| replica.read(|backlog| self.check(backlog, committed)))
             .await??;
+        self.notes.store_joined().await?;
 
         // This replica's position protects the entries that a seeded replica needs, until that has one of its own.
         let seeded = self.notes.seeded.load();
@@ -126,7 +127,11 @@ impl Relay {
     }
 
     /// Starts the Raft server. The replacement of a lost replica also waits until its donor has admitted it.
-    async fn join(&self, config: Config) -> Result<Replica<Backlog>> {
+    async fn join(&self, mut config: Config) -> Result<Replica<Backlog>> {
+        // The node has established that its own log is not lost, so that log can vouch for the Raft server's.
+        if !self.notes.has_joined.load() {
+            config = config.assume_new();
+        }
         if self.notes.inherited_count.load() != UNKNOWN_COUNT {
             return Ok(Replica::start(config).await?);
         }

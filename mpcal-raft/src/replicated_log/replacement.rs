@@ -29,6 +29,8 @@ pub(super) struct ReplacementNotes {
     /// The replicas that were seeded from this one and do not vote yet, each with its read position, and with `true`
     /// once its predecessor has been removed.
     pub seeded: Durable<Function<Str, (i64, bool)>>,
+    /// `true` once the replica has reached its group. Without data, its Raft server is then known not to be new.
+    pub has_joined: Durable<bool>,
 }
 
 impl ReplacementNotes {
@@ -38,7 +40,15 @@ impl ReplacementNotes {
             wal: wal.clone(),
             inherited_count: Durable::new(wal, &format!("{name}.inherited"), 0)?,
             seeded: Durable::new(wal, &format!("{name}.seeded"), Function::new())?,
+            has_joined: Durable::new(wal, &format!("{name}.joined"), false)?,
         })
+    }
+
+    pub(super) async fn store_joined(&self) -> io::Result<()> {
+        if self.has_joined.load() {
+            return Ok(());
+        }
+        self.store(self.has_joined.clone(), true).await
     }
 
     pub(super) async fn store_inherited_count(&self, count: i64) -> io::Result<()> {

@@ -310,7 +310,9 @@ async fn dispute<const STEP: u64>(id: u64, stage: &AtomicUsize) -> Result<(), Er
     }
 
     let founders = (1..=3).map(|id| (id, format!("10.0.0.{id}:7000")));
-    let config = Config::member(id, "data", founders).snapshot_after(20_000);
+    let config = Config::member(id, "data", founders)
+        .assume_new()
+        .snapshot_after(20_000);
     let replica = Replica::<Padded<STEP>>::start(config).await?;
 
     if id == 3 {

@@ -395,3 +395,61 @@ fn an_empty_majority_founds_no_cluster_once_it_has_seen_a_member_with_data() {
         Ok::<_, Error>(())
     });
 }
+
+#[test]
+fn a_wiped_majority_waits_for_the_member_with_data() {
+    simulate(|| async {
+        stop(found().await?).await;
+
+        let one = start(1, "empty1", PRODUCTION).await?;
+        let two = start(2, "empty2", PRODUCTION).await?;
+        assert_eq!(one.propose("lost".into()).await, Err(Error::TimedOut));
+        assert_eq!(two.status().awaited_founders, [3]);
+        let wait = format!("waits for node 3 at {}", address(3));
+        let problems = one.node().problems();
+        assert!(
+            problems
+                .iter()
+                .any(|problem| problem.message.contains(&wait)),
+            "{problems:?}"
+        );
+
+        let _three = restart(3).await?;
+        assert_fails(refusal(&one).await, "was wiped or replaced");
+        Ok::<_, Error>(())
+    });
+}
+
+#[test]
+fn empty_founders_confirm_each_other_in_any_order() {
+    simulate(|| async {
+        let three = restart(3).await?;
+        pause(5).await;
+        assert_eq!(three.status().awaited_founders, [1, 2]);
+        let one = restart(1).await?;
+        pause(5).await;
+        assert_eq!(three.status().leader, None);
+
+        // A node that does not run the group may have its data.
+        let node = Node::start(config(2, "2", PRODUCTION)).await?;
+        pause(5).await;
+        assert_eq!(one.status().awaited_founders, [2]);
+
+        let two = node.replica::<Journal>("default").await?;
+        append(&two, 1).await;
+        assert!(two.status().awaited_founders.is_empty());
+        Ok::<_, Error>(())
+    });
+}
+
+#[test]
+fn a_late_founder_joins_a_group_that_was_founded_without_it() {
+    simulate(|| async {
+        let found = |id: u64| Replica::start(config(id, &id.to_string(), PRODUCTION).assume_new());
+        let [one, _two]: [Replica<Journal>; 2] = [found(1).await?, found(2).await?];
+        append(&one, 1).await;
+
+        assert_eq!(length(&restart(3).await?).await, 1);
+        Ok::<_, Error>(())
+    });
+}

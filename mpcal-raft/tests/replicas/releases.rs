@@ -64,8 +64,8 @@ async fn with_old_release<T>(id: u64, scenario: impl Future<Output = T>) -> T {
 #[test]
 fn a_late_founder_may_be_of_the_old_release_until_it_announces_another() {
     simulate(|| async {
-        let one = start(config(1)).await?;
-        let _two = start(config(2)).await?;
+        let one = start(config(1).assume_new()).await?;
+        let _two = start(config(2).assume_new()).await?;
         one.transfer_leadership(1).await?;
         one.propose(Some(None)).await?;
         one.snapshot().await?;
@@ -121,7 +121,7 @@ fn a_founder_that_never_started_blocks_no_encoding_and_no_demotion() {
     simulate(|| async {
         let founder = |id: u64| {
             let founders = (1..=4).map(|id| (id, address(id)));
-            start(Config::member(id, id.to_string(), founders))
+            start(Config::member(id, id.to_string(), founders).assume_new())
         };
         let one = founder(1).await?;
         let _others = [founder(2).await?, founder(3).await?];
@@ -142,7 +142,10 @@ fn a_founder_that_never_started_blocks_no_encoding_and_no_demotion() {
 #[test]
 fn a_founder_that_never_started_holds_back_an_upgrade_until_it_is_removed() {
     simulate(|| async {
-        let old = [start(config(1)).await?, start(config(2)).await?];
+        let old = [
+            start(config(1).assume_new()).await?,
+            start(config(2).assume_new()).await?,
+        ];
         old[0].propose(None).await?;
         stop(old).await;
 

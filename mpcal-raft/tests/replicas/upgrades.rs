@@ -97,8 +97,9 @@ async fn new_commands_and_snapshots_wait_for_the_last_member() {
 #[tokio::test]
 async fn a_founder_that_never_started_does_not_hold_back_the_first_version() {
     let cluster = Cluster::new(3);
-    let one = start_new(&cluster, 1).await;
-    let _two = start_new(&cluster, 2).await;
+    let found = |id| Replica::<NewStock<1>>::start(cluster.config(id).assume_new());
+    let one = found(1).await.unwrap();
+    let _two = found(2).await.unwrap();
     assert_eq!(one.propose(NewOrder::Sell(0)).await, Ok(Some(0)));
 }
 

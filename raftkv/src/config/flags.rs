@@ -247,6 +247,7 @@ impl Options {
             choice(text, ["new", "existing"])
         })?;
         settings.joins = state.map_or(settings.joins, |state| state == "existing");
+        settings.assumes_new = self.is_on("new")?;
         settings.forces_new_cluster = self.is_on("force-new-cluster")?;
         settings.replaces_cluster = self.parse("replace-cluster", |text| {
             u64::from_str_radix(text, 16).context("write a cluster's id in hexadecimal")

@@ -67,6 +67,7 @@ const OPTIONS: &[OptionSpec] = &[
     option(WithoutFile, "initial-cluster", "NAME=URL,...", "The members of a new cluster [default: only this one]"),
     option(Always, "initial-cluster-state", "new|existing", "Whether a member without data forms or joins a cluster"),
     option(Always, "initial-cluster-token", "TEXT", "A text that distinguishes clusters with the same members"),
+    option(Always, "new", "BOOL", "For one start: this member has never run, so do not wait for absent founders"),
     option(Always, "force-new-cluster", "BOOL", "Make this member, with its data, the only one of a new cluster"),
     option(Always, "replace-cluster", "ID", "Confirm --force-new-cluster for a cluster that this member has forced"),
     option(Always, "listen-metrics-urls", "URLS", "Where to serve only health checks and metrics"),

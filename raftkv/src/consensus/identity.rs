@@ -5,7 +5,6 @@ use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
 use anyhow::{Result, ensure};
-use mpcal_raft::parts::evidence::EvidenceFile;
 use mpcal_raft::parts::founding::Founding;
 use mpcal_raft::parts::inquiry::Inquiries;
 use mpcal_raft::parts::link::Link;
@@ -19,7 +18,6 @@ use super::fate::Fate;
 use super::members::Details;
 use super::peers::PeerPort;
 use crate::raft::{Configuration, Envelope, Message};
-use crate::settings::ConsensusSettings;
 
 const CHANNEL: &str = "inquiries";
 /// The name of the only group that a server has.
@@ -61,16 +59,8 @@ impl IdentityCheck {
         self,
         view: ServerView,
         port: &PeerPort,
-        settings: &ConsensusSettings,
+        founding: Founding,
     ) -> (Arc<Screen>, impl Future<Output = ()> + use<>) {
-        let founders = settings
-            .initial_cluster
-            .iter()
-            .filter(|member| !settings.joins && member.name != settings.name)
-            .map(|member| member.peers.clone());
-        let veto = EvidenceFile::new(&settings.data, "founded");
-        let founding = Founding::new(founders.collect(), veto);
-
         let Self(inquiries) = self;
         let peers = port.peers.clone();
         let screen = Screen::new(view, GROUP.into(), inquiries.clone(), peers, founding);

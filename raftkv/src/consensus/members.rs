@@ -126,6 +126,11 @@ pub(crate) fn derived_id<'p>(parts: impl IntoIterator<Item = &'p str>) -> i64 {
     (hasher.finish() ^ hasher.finish() >> 32).cast_signed() & i64::MAX | ASSIGNED
 }
 
+/// Returns the name of the member `id` in messages.
+pub(crate) fn name(id: i64) -> String {
+    format!("member {id:x}")
+}
+
 impl ConsensusSettings {
     /// Returns the id of a member with which the cluster starts.
     ///

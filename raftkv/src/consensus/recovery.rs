@@ -4,16 +4,19 @@
 //! acknowledged any entry of its log, so it serves nothing until each of them is applied or replaced. An empty server
 //! may have lost its data, so it serves nothing until it has applied the entry that binds it to its disk.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use mpcal_raft::parts::applied_file::EntryId;
+use mpcal_raft::parts::founding::AwaitedFounders;
 use mpcal_runtime::host;
 use mpcal_runtime::resource::Shared;
 
 use super::data_directory::REMEDY;
 use super::data_directory::applied_path;
+use super::founding;
 use super::progress::{Progress, Published};
 use super::raft_log::Contents;
 use super::sessions::COMMAND_TIMEOUT;
@@ -34,6 +37,8 @@ pub(crate) struct RecoveryGate {
     required: EntryId,
     /// The explanation for the operator while the gate is closed.
     reason: Arc<str>,
+    /// The founders for which the server waits, which explain more than `reason`.
+    pub awaited_founders: AwaitedFounders,
     timeout: Duration,
     is_only_voter: bool,
     leader: Shared<i64>,
@@ -50,6 +55,7 @@ impl RecoveryGate {
         applied: Option<EntryId>,
         is_only_voter: bool,
         leader: &Shared<i64>,
+        awaited_founders: AwaitedFounders,
     ) -> Result<Self> {
         let file = applied_path(&settings.data);
         let file = file.display();
@@ -100,6 +106,7 @@ impl RecoveryGate {
             is_open: signal::Sender::new(false),
             required: known.max(last_write),
             reason: reason.into(),
+            awaited_founders,
             timeout: (AWAITED_ELECTIONS * settings.election_timeout)
                 .clamp(2 * PEER_GRACE, COMMAND_TIMEOUT),
             is_only_voter,
@@ -114,7 +121,7 @@ impl RecoveryGate {
     }
 
     /// Waits for as long as an election may take. Returns the reason if the gate is still closed then.
-    pub(crate) async fn pass(&self) -> Result<(), &str> {
+    pub(crate) async fn pass(&self) -> Result<(), Cow<'_, str>> {
         if *self.is_open.borrow() {
             return Ok(());
         }
@@ -122,12 +129,16 @@ impl RecoveryGate {
         let opened_within = |limit| Box::pin(host::timeout(limit, self.opened()));
         let outcome = opened_within(self.timeout).await;
         if outcome.is_ok() || self.leader.load() == NOBODY {
-            return outcome.map_err(|_| &*self.reason);
+            let explain = |_| match founding::explain(&self.awaited_founders) {
+                Some(wait) => Cow::from(wait),
+                None => Cow::from(&*self.reason),
+            };
+            return outcome.map_err(explain);
         }
 
         // The constructor limits `self.timeout` to `COMMAND_TIMEOUT`.
         let outcome = opened_within(COMMAND_TIMEOUT - self.timeout).await;
-        outcome.map_err(|_| "this member is still catching up with the leader's log")
+        outcome.map_err(|_| "this member is still catching up with the leader's log".into())
     }
 
     /// Opens the gate as soon as the `published` state of the server with the given identity is current.

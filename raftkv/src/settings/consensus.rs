@@ -27,6 +27,10 @@ pub struct ConsensusSettings {
     pub replaces_cluster: Option<u64>,
     /// `true` if a server without data joins a running cluster instead of forming a new one.
     pub joins: bool,
+    /// `true` if the operator states that this server has never run, so that it founds a cluster without waiting for the
+    /// founders that are down. A server with data refuses this setting, with which a wiped majority would found a
+    /// second, empty cluster.
+    pub assumes_new: bool,
     /// A string that distinguishes this cluster from others with the same members.
     pub token: String,
     /// The address on which this server listens for its peers.
@@ -97,6 +101,7 @@ impl ConsensusSettings {
             forces_new_cluster: false,
             replaces_cluster: None,
             joins: false,
+            assumes_new: false,
             token: String::new(),
             listen_peers: peers,
             listen_clients: None,

@@ -45,6 +45,8 @@ impl Node {
             ("bcrypt-cost", "4"),
         ];
         let mut settings = settings(&[&base_flags, flags].concat()).unwrap();
+        // A sole founder then starts without waiting for objections.
+        settings.consensus.assumes_new = settings.consensus.data == directory.path();
         let native = SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()));
         settings.consensus.listen_clients = Some(native.into());
         settings.consensus.initial_cluster[0].clients = Some(native.into());

@@ -173,8 +173,11 @@ fn a_server_whose_log_is_not_read_serves_and_exits() {
     let mut server = cluster.server(0);
     cluster
         .servers
-        .start(0, server.stderr(OwnedFd::from(stderr)));
-    cluster.run(1);
+        .start(0, server.arg("--new").stderr(OwnedFd::from(stderr)));
+    let mut second = cluster.server(1);
+    cluster
+        .servers
+        .start(1, second.arg("--new").stderr(std::process::Stdio::null()));
     cluster.leader();
 
     cluster.signal(0, "TERM");

@@ -288,7 +288,7 @@ fn the_log_explains_a_peer_of_the_previous_release_and_the_lack_of_a_leader() {
         "0.1.1, stop all servers and upgrade",
         "unreachable-peer: cannot reach member 2 at",
         "lost-quorum: the cluster has had no leader for",
-        "do not answer; check that a majority of the voters runs",
+        "do not answer; this member has no data, and waits for member 2 at",
     ] {
         while !fs::read_to_string(cluster.path("server-0.log"))
             .unwrap()
@@ -307,7 +307,8 @@ fn a_public_peer_port_needs_credentials_or_a_waiver() {
         settings.consensus.data = "data".into();
         let mut simulation = Simulation::new(1);
         simulation.faults(Faults::none()).assume_strangers();
-        let run = simulation.run(|_| async { raftkv::Server::start(&settings).await.map(drop) });
+        let run =
+            simulation.run(|_| async { raftkv::cluster::Server::start(&settings).await.map(drop) });
         run.outcome.map_err(|error| error.to_string())
     };
 

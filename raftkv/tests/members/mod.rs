@@ -234,7 +234,9 @@ fn a_backup_that_is_restored_on_one_server_is_refused_and_kept() {
 fn two_of_three_servers_found_a_cluster_and_the_third_votes_later() {
     scenario(|operator| async move {
         for node in 1..=2 {
-            operator.start(node, settings(node, 3, "data")).await;
+            let mut new = settings(node, 3, "data");
+            new.consensus.assumes_new = true;
+            operator.start(node, new).await;
         }
         operator.handle(1).run(put("first")).await?;
         operator.start(3, settings(3, 3, "data")).await;

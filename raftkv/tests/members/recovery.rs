@@ -393,8 +393,58 @@ fn a_founder_recovers_without_its_peers_but_is_not_ready() {
         host::timeout(SECOND, founder.recovered()).await?;
         assert!(host::timeout(2 * SECOND, founder.ready()).await.is_err());
 
-        operator.start(2, settings(2, 3)).await;
+        for node in 2..=3 {
+            operator.start(node, settings(node, 3)).await;
+        }
         founder.ready().await;
+        Ok(())
+    });
+}
+
+#[test]
+fn a_wiped_majority_waits_for_the_member_with_data_and_names_it() {
+    scenario(|operator| async move {
+        operator.found().await;
+        operator.stop(3).await;
+        for node in 1..=2 {
+            write_files(&operator, node, Files::new()).await;
+        }
+        for node in 1..=2 {
+            operator.start(node, settings(node, 3)).await;
+        }
+
+        host::sleep(10 * SECOND).await;
+        assert_eq!(operator.handle(1).leader(), None);
+        for line in ["GET /health", "GET /readyz", "POST /v3/maintenance/status"] {
+            let response = request(1, line, "{}").await?;
+            assert!(
+                response.contains("at 10.0.0.3:2380 to confirm"),
+                "{response}"
+            );
+        }
+        Ok(())
+    });
+}
+
+#[test]
+fn a_late_founder_joins_a_cluster_that_was_founded_without_it() {
+    scenario(|operator| async move {
+        for node in 1..=2 {
+            let mut new = settings(node, 3);
+            new.consensus.assumes_new = true;
+            operator.start(node, new).await;
+        }
+        operator.handle(1).run(put("key")).await?;
+
+        operator.start(3, settings(3, 3)).await;
+        operator.handle(3).ready().await;
+        assert!(has(&operator.handle(3), "key"));
+
+        let mut repeated = settings(1, 3);
+        repeated.consensus.assumes_new = true;
+        operator.start(1, repeated).await;
+        let refusal = operator.exit(1).await.unwrap_err();
+        assert!(refusal.contains("remove the flag"), "{refusal}");
         Ok(())
     });
 }

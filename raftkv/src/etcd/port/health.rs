@@ -13,6 +13,7 @@ use tonic::codegen::BoxStream;
 use tonic::{Request, Status};
 
 use super::{JSON, TEXT, methods, page};
+use crate::consensus::founding;
 use crate::etcd::api::AlarmType;
 use crate::etcd::api::health::health_check_response::ServingStatus;
 use crate::etcd::api::health::{HealthCheckRequest, HealthCheckResponse, health_server};
@@ -100,7 +101,10 @@ pub(super) async fn legacy(service: &EtcdService, query: &str) -> Response<Body>
     let verdict = match alarms.find(|alarm| !has_parameter(query, "exclude", alarm)) {
         Some(alarm) => Err(format!("ALARM {alarm}")),
         None if !is_serializable && service.handle.leader().is_none() => {
-            Err("RAFT NO LEADER".to_owned())
+            match founding::explain(&service.handle.parts.gate.awaited_founders) {
+                Some(wait) => Err(format!("RAFT NO LEADER: {wait}")),
+                None => Err("RAFT NO LEADER".to_owned()),
+            }
         }
         None => {
             let check = if is_serializable {
