@@ -15,6 +15,7 @@ use mpcal_runtime::value::{Function, Str};
 use mpcal_runtime::{Identity, MappingMacro, atomically};
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
+use tokio::time::Instant;
 
 use self::strays::Strays;
 use crate::address_book::AddressBook;
@@ -58,6 +59,7 @@ pub(crate) struct Route {
 pub(crate) struct Transport {
     pub id: i64,
     pub address: Str,
+    pub opened_at: Instant,
     /// The address of the listener that the user has supplied, if any.
     pub listening: Option<SocketAddr>,
     /// The settings of the node's own port, or `None` if another service owns the port and reports its problems.
@@ -147,6 +149,7 @@ impl Transport {
         Ok(Some(Arc::new(Self {
             id,
             address,
+            opened_at: host::now(),
             listening,
             port_config: owns_port.then_some(config),
             inquiries: Arc::new(inquiries.map_err(Error::failed)?),

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use mpcal_raft::parts::applied_file::AppliedFile;
-use mpcal_raft::parts::founding::AwaitedFounders;
+use mpcal_raft::parts::founding::{AwaitedFounders, OBJECTION_TIME};
 use mpcal_raft::parts::heartbeat;
 use mpcal_raft::parts::link::Outbox;
 use mpcal_raft::parts::roll_call::RollCall;
@@ -187,6 +187,9 @@ impl Server {
             settings.election_timeout,
             is_alone,
         );
+        if is_alone && stored.last() == 0 && !settings.assumes_new {
+            timer.delay_until(host::now() + OBJECTION_TIME);
+        }
 
         let leader = Shared::new(NOBODY);
         let machine = Shared::new(constants.new_machine()?);
@@ -208,7 +211,6 @@ impl Server {
         let failure = Arc::default();
         let view = ServerView {
             fate: fate.clone(),
-            is_sole_founder: fate.note_founding(stored.last() == 0 && is_alone),
             term: data.term.clone(),
             held: data.held.clone(),
             leader: leader.clone(),

@@ -178,14 +178,6 @@ impl LocalServer for Arc<Group> {
         Group::warn(self, message);
     }
 
-    fn stop_as_wiped(&self, witness: &Str) {
-        let problem = format!(
-            "was wiped or replaced: the node at {} knows this node from another cluster",
-            witness.as_str()
-        );
-        self.stop(&self.record_loss(Subject::any_state_of(self.disk()), &problem));
-    }
-
     fn stop_as_copy(&self, original: &Str) {
         self.stop(&self.copy_refusal(original.as_str()));
     }

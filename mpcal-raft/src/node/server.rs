@@ -21,7 +21,7 @@ use crate::model::{
 };
 use crate::parts::applied_file::EntryId;
 use crate::parts::compaction::GatedSnapshot;
-use crate::parts::founding::Founding;
+use crate::parts::founding::{Founding, OBJECTION_TIME};
 use crate::parts::heartbeat;
 use crate::parts::link::Outbox;
 use crate::parts::roll_call::RollCall;
@@ -75,11 +75,18 @@ impl RunningNode {
             );
         }
 
-        // An empty directory may have been wiped, so former peers get an election timeout in which to object.
-        let may_be_wiped = self.transport.is_some() && group.storage.term.load() == 0;
-        let is_alone = configuration.voters.iter().eq([&id]) && !may_be_wiped;
+        // An empty directory may have been wiped, so former peers get time to connect and to object.
+        let is_alone = configuration.voters.iter().eq([&id]);
+        let may_be_wiped = group.storage.term.load() == 0 && !self.settings.assumes_new;
+        let listening = self.transport.as_ref().filter(|_| is_alone && may_be_wiped);
+
         let timeout = self.settings.election_timeout;
-        let timer = ElectionTimer::new(timeout / HEARTBEATS_PER_TIMEOUT, timeout, is_alone);
+        let is_due = is_alone && listening.is_none();
+        let timer = ElectionTimer::new(timeout / HEARTBEATS_PER_TIMEOUT, timeout, is_due);
+        if let Some(transport) = listening {
+            timer.delay_until(transport.opened_at + OBJECTION_TIME);
+        }
+
         let (beat, beats) = input(1);
         let (heartbeat, linger) = heartbeat::start(beat.clone(), beats);
 

@@ -26,6 +26,11 @@ const EMPTY: Subject = Subject { disk: 0, last: 0 };
 /// The pause before the founders are asked again, while one of them has yet to confirm.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
+/// The time for which an empty sole founder listens before it founds a cluster. If it was wiped, the members that were
+/// added since then dial it, at intervals of up to 1.28 s, and halt it. Once it has founded the cluster, they no longer
+/// can, because they look like the members of an old cluster that had its address.
+pub const OBJECTION_TIME: Duration = Duration::from_millis(1500);
+
 /// The founders that have yet to confirm that a server is new, with their addresses. Clones share them.
 #[derive(Clone, Default)]
 pub struct AwaitedFounders(Arc<Mutex<BTreeMap<i64, Address>>>);

@@ -12,7 +12,7 @@
 //! | with an unknown disk and no cluster | it only greets, so that a wiped member learns of its loss |
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use mpcal_runtime::host::{self, Address};
@@ -67,9 +67,6 @@ pub trait LocalServer: Send + Sync + 'static {
     /// Logs a warning that the operator has to act on.
     fn warn(&self, message: &str);
 
-    /// Stops the server for good, because the peer at `witness` knows it with other data.
-    fn stop_as_wiped(&self, witness: &Str);
-
     /// Stops the server, because its original answers at `original`.
     fn stop_as_copy(&self, original: &Str);
 }
@@ -83,6 +80,8 @@ pub struct Screen {
     founding: Founding,
     senders: Mutex<Senders>,
     has_suspects: Notify,
+    /// The warning that another cluster counts on an earlier server with this id and address.
+    predecessor_warning: Once,
 }
 
 #[derive(Default)]
@@ -130,6 +129,7 @@ impl Screen {
             founding,
             senders: Mutex::default(),
             has_suspects: Notify::new(),
+            predecessor_warning: Once::new(),
         })
     }
 
@@ -266,13 +266,20 @@ impl Screen {
             self.ask(known)
         );
 
-        // A sole founder that was wiped has founded a second cluster, in which no quorum of peers can contradict it.
+        // This server may be a wiped sole founder. It may as well be a new one at a reused address, so it keeps running.
         let report = stranger.as_ref().and_then(|it| it.server.as_ref());
         if let Some((address, disk)) = report.and_then(|report| report.asker.as_ref()) {
             let is_other_disk = ![0, self.server.disk()].contains(disk);
             let is_own_address = *address == self.inquiries.address;
             if is_other_disk && is_own_address && self.server.may_have_lost(*disk) {
-                self.server.stop_as_wiped(&suspect.address);
+                self.predecessor_warning.call_once(|| {
+                    self.server.warn(&format!(
+                        "ignoring the server at {}, whose cluster had a member with this server's id and address. If \
+                         that cluster is retired, stop its servers. If this server was wiped, it has founded a second \
+                         cluster: stop it, and add it to the first one again",
+                        suspect.address.as_str()
+                    ));
+                });
             }
         }
 

@@ -84,6 +84,12 @@ impl ElectionTimer {
         }
     }
 
+    /// Keeps the timer from expiring before `instant`, unless it is restarted.
+    pub fn delay_until(&self, instant: Instant) {
+        let mut schedule = self.schedule.lock();
+        schedule.deadline = schedule.deadline.max(instant);
+    }
+
     /// Keeps the timer from expiring for another timeout, because a peer has reported that it is busy.
     pub fn postpone(&self) {
         self.schedule.lock().postpone(host::now() + self.timeout);

@@ -453,3 +453,23 @@ fn a_late_founder_joins_a_group_that_was_founded_without_it() {
         Ok::<_, Error>(())
     });
 }
+
+#[test]
+fn an_old_cluster_does_not_halt_a_single_node_with_a_reused_id_and_address() {
+    simulate(|| async {
+        stop(found().await?).await;
+        let single = || Replica::<Journal>::start(Config::member(1, "single", [(1, address(1))]));
+        let service = single().await?;
+        append(&service, 1).await;
+
+        let _old = [restart(2).await?, restart(3).await?];
+        pause(10).await;
+        append(&service, 1).await;
+
+        stop([service]).await;
+        let service = single().await?;
+        pause(10).await;
+        assert_eq!(length(&service).await, 2);
+        Ok::<_, Error>(())
+    });
+}

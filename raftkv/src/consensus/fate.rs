@@ -64,26 +64,6 @@ impl Fate {
         Ok(())
     }
 
-    /// Records in a file that this server is founding a cluster alone, if `founds_alone`. Returns `true` if it has done so
-    /// in any run. Its directory may then replace a wiped one, whose former peers can connect at any later time.
-    pub(crate) fn note_founding(&self, founds_alone: bool) -> bool {
-        let file = EvidenceFile::new(&self.data, "sole-founder");
-        let subject = Subject::any_state_of(self.disk);
-        if founds_alone {
-            file.record(subject, "this server has founded its cluster alone");
-        }
-        founds_alone || file.load(subject).is_ok_and(|record| record.is_some())
-    }
-
-    /// Records that the peer at `witness` knows this member with other data, and returns the explanation.
-    pub(super) fn wiped(&self, witness: &str) -> String {
-        let problem = format!(
-            "the server at {witness} knows this member with other data than {}, which was wiped or replaced",
-            self.data.display()
-        );
-        self.record_loss(Subject::any_state_of(self.disk), &problem)
-    }
-
     /// Returns the explanation for a server whose original answers at the address `original`.
     pub(super) fn copied(&self, original: &str) -> String {
         format!(

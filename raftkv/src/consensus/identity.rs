@@ -77,8 +77,6 @@ impl IdentityCheck {
 /// The model's variables that the screen reads, and the means by which it acts.
 pub(crate) struct ServerView {
     pub fate: Fate,
-    /// `true` if the server has founded its cluster alone, from an empty directory.
-    pub is_sole_founder: bool,
     pub term: Durable<i64>,
     pub held: Durable<Function<i64, i64>>,
     pub leader: Shared<i64>,
@@ -121,12 +119,10 @@ impl LocalServer for ServerView {
         Some(address.to_string().into())
     }
 
-    /// A restored or forced cluster starts with data, and has left its former peers on purpose. A cluster that has had
-    /// other members is no accident either.
+    /// A cluster that was forced, or has had other members, is no accident.
     fn may_have_lost(&self, _: i64) -> bool {
-        let has_stayed_alone =
-            |now: &Configuration| now.members.len() == 1 && now.retired.is_empty();
-        self.is_sole_founder && self.settled.inspect(has_stayed_alone)
+        self.settled
+            .inspect(|now| now.members.len() == 1 && now.retired.is_empty())
     }
 
     fn greet(&self, id: i64) {
@@ -147,10 +143,6 @@ impl LocalServer for ServerView {
 
     fn warn(&self, message: &str) {
         tracing::warn!("{message}");
-    }
-
-    fn stop_as_wiped(&self, witness: &Str) {
-        let _ = self.failure.set(self.fate.wiped(witness.as_str()));
     }
 
     fn stop_as_copy(&self, original: &Str) {

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use mpcal_raft::parts::applied_file::EntryId;
-use mpcal_raft::parts::founding::AwaitedFounders;
+use mpcal_raft::parts::founding::{AwaitedFounders, OBJECTION_TIME};
 use mpcal_runtime::host;
 use mpcal_runtime::resource::Shared;
 
@@ -102,13 +102,20 @@ impl RecoveryGate {
                 .to_owned(),
         };
 
+        let is_founding_alone = is_only_voter && last == 0;
+        let shortest_timeout = if is_founding_alone {
+            2 * PEER_GRACE + OBJECTION_TIME
+        } else {
+            2 * PEER_GRACE
+        };
+
         Ok(Self {
             is_open: signal::Sender::new(false),
             required: known.max(last_write),
             reason: reason.into(),
             awaited_founders,
             timeout: (AWAITED_ELECTIONS * settings.election_timeout)
-                .clamp(2 * PEER_GRACE, COMMAND_TIMEOUT),
+                .clamp(shortest_timeout, COMMAND_TIMEOUT),
             is_only_voter,
             leader: leader.clone(),
         })

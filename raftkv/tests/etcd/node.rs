@@ -43,6 +43,7 @@ impl Node {
             ("listen-client-urls", &clients),
             ("listen-peer-urls", &peers),
             ("bcrypt-cost", "4"),
+            ("new", "true"),
         ];
         let mut settings = settings(&[&base_flags, flags].concat()).unwrap();
         // A sole founder then starts without waiting for objections.

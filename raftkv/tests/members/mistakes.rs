@@ -232,12 +232,33 @@ fn a_wiped_sole_founder_is_stopped_by_its_former_peers() {
         operator.handle(2).run(put("key")).await?;
         host::sleep(SECOND).await;
 
-        operator.stop(2).await;
+        // The peer dials ever more rarely meanwhile.
+        operator.stop(1).await;
+        host::sleep(10 * SECOND).await;
         operator.start(1, settings(1, 1, "empty")).await;
-        operator.handle(1).ready().await;
-        operator.start(1, settings(1, 1, "empty")).await;
-        operator.start(2, settings(2, 2, "data")).await;
         assert_refused(&operator, 1, "wiped or replaced").await;
+        Ok(())
+    });
+}
+
+#[test]
+fn an_old_cluster_does_not_halt_a_single_server_with_a_reused_name_and_address() {
+    scenario(|operator| async move {
+        operator.found().await;
+        for node in 1..=3 {
+            operator.stop(node).await;
+        }
+        operator.start(1, settings(1, 1, "single")).await;
+        operator.handle(1).run(put("key")).await?;
+
+        for node in 2..=3 {
+            restart(&operator, node).await;
+        }
+        for _ in 0..2 {
+            host::sleep(10 * SECOND).await;
+            operator.handle(1).run(put("key")).await?;
+            operator.start(1, settings(1, 1, "single")).await;
+        }
         Ok(())
     });
 }
