@@ -8,6 +8,7 @@
 //!
 //! An error of type `String` continues a sentence that starts with the value, such as "the command".
 
+mod digest;
 mod output;
 #[cfg(test)]
 mod tests;
@@ -24,6 +25,7 @@ use mpcal_runtime::value::opaque::{extended, unknown_fields};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize};
 
+pub(crate) use self::digest::digest;
 pub(crate) use self::output::EncodedOutput;
 
 /// The byte that starts no MessagePack value.

@@ -16,8 +16,9 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 
 /// The reason why a call has failed or a replica has stopped.
 ///
-/// After [`Invalid`](Self::Invalid), [`Overloaded`](Self::Overloaded) or [`UpgradePending`](Self::UpgradePending), a
-/// command has had no effect. After any other error, its outcome is unknown.
+/// After [`Invalid`](Self::Invalid), [`Overloaded`](Self::Overloaded), [`UpgradePending`](Self::UpgradePending) or
+/// [`KeyReused`](Self::KeyReused), a command has had no effect. After [`OutputDiscarded`](Self::OutputDiscarded), it has
+/// taken effect once. After any other error, its outcome is unknown.
 ///
 /// `Debug` prints the same text as `Display`, so that a `main` that returns this error shows the remedy.
 #[derive(Clone, PartialEq, Eq, thiserror::Error)]
@@ -39,6 +40,18 @@ pub enum Error {
     /// Some member could not read the command. It is safe to retry, and succeeds once all members are upgraded.
     #[error("{0}")]
     UpgradePending(String),
+    /// A call of [`propose_once`](crate::Replica::propose_once) has repeated a command whose output is no longer stored.
+    #[error(
+        "the command with this idempotency key has already taken effect, and its output is no longer stored: do not \
+         repeat it, and read the state instead"
+    )]
+    OutputDiscarded,
+    /// A call of [`propose_once`](crate::Replica::propose_once) has used the key of another command.
+    #[error(
+        "another command has taken effect under this idempotency key, and this one has had no effect: give each \
+         operation its own key, and retry with the unchanged command"
+    )]
+    KeyReused,
     /// The node has been shut down.
     #[error("the node has been shut down")]
     ShutDown,

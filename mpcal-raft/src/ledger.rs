@@ -4,6 +4,8 @@
 //! only if no proposal of that node has taken effect since. A second copy therefore never does, and the table needs one
 //! receipt for each node, however often the node restarts.
 
+mod keys;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
@@ -12,12 +14,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::audit::Report;
 use crate::codec::{Encoded, EncodedOutput, Encoding};
 use crate::model::Configuration;
-use crate::versions::{Record, Role, Versions};
-
-/// The number of idempotency keys that a group remembers. All members must agree on it.
-const MAX_KEYS: usize = 100_000;
-/// The size of the remembered outputs, beyond which the oldest keys are forgotten.
-const MAX_OUTPUT_BYTES: usize = 64 << 20;
+use crate::versions::{KEYS_FORMAT, Record, Role, Versions};
 
 /// An optional idempotency key and an encoded command.
 pub(crate) type KeyedCommand<C = Encoded> = (Option<u128>, C);
@@ -39,13 +36,15 @@ pub(crate) struct Proposal<C = Encoded> {
     pub commands: Vec<KeyedCommand<C>>,
 }
 
-/// A statement about a member, which a node enters in the log.
+/// A statement about a member or the group, which a node enters in the log.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum Notice {
     /// If the change after the configuration `base` removes this voter, the group adds it again as a learner.
     Demote { id: u64, base: i64 },
     /// The member's next removal is meant to last.
     CancelDemotion { id: u64 },
+    /// From this entry on, an idempotency [key](keys) outlasts its output, and belongs to one command.
+    KeepKeys,
 }
 
 /// The result of a node's last proposal. A snapshot includes it, because the origin may never apply the entry itself.
@@ -75,6 +74,9 @@ pub(crate) struct Membership {
     /// The address of each node whose demotion has begun. Release 0.1.3 refuses this field, so an empty map is omitted.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub demotions: BTreeMap<u64, String>,
+    /// `true` after [`Notice::KeepKeys`]. Release 0.1.5 refuses this field, so `false` is omitted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub keeps_keys: bool,
     /// The founders that no leader has reached. They follow from the configuration, and are not stored.
     #[serde(skip)]
     absent_founders: BTreeSet<i64>,
@@ -127,6 +129,7 @@ impl Membership {
                     self.demotions.remove(&id);
                 }
             }
+            Notice::KeepKeys => self.keeps_keys = true,
         }
     }
 
@@ -173,6 +176,22 @@ impl Membership {
             ));
         }
         Ok(())
+    }
+
+    /// Returns `true` if the nodes other than `id` can read [`Notice::KeepKeys`], `false` if one of them has announced that
+    /// it cannot, and otherwise `None`, because one has announced nothing.
+    pub(crate) fn can_keep_keys(&self, id: i64) -> Option<bool> {
+        let others = self.readers().filter(|other| *other != id);
+        let mut announcements = others.map(|other| self.versions.announcement(other));
+
+        if announcements
+            .clone()
+            .flatten()
+            .any(|known| known.format < KEYS_FORMAT)
+        {
+            return Some(false);
+        }
+        announcements.all(|known| known.is_some()).then_some(true)
     }
 
     /// Returns `true` if the group knows the versions in `report` as those of the node `id`.
@@ -225,9 +244,13 @@ pub(crate) struct Ledger {
     pub membership: Arc<Membership>,
     pub receipts: BTreeMap<i64, Arc<Receipt>>,
     outputs: BTreeMap<u128, Arc<EncodedOutput>>,
-    /// The keys of `outputs`, oldest first.
+    /// The idempotency keys, oldest first. The last ones are those of `outputs`.
     keys: VecDeque<u128>,
     output_bytes: usize,
+    /// The digest of each key's command. A key from before [`Notice::KeepKeys`] has none, and is entered when it loses its
+    /// output. Release 0.1.5 refuses this field, so an empty map is omitted.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    digests: BTreeMap<u128, Option<u64>>,
     /// The stored form of the membership's disputes and versions.
     #[serde(default, rename = "disputes")]
     records: BTreeSet<Record>,
@@ -337,26 +360,6 @@ impl Ledger {
         self.membership.outvoting(version, id)
     }
 
-    pub(crate) fn output_for(&self, key: u128) -> Option<&EncodedOutput> {
-        self.outputs.get(&key).map(Arc::as_ref)
-    }
-
-    pub(crate) fn remember(&mut self, key: u128, output: EncodedOutput) {
-        self.output_bytes += output.len();
-        while self.keys.len() >= MAX_KEYS || self.output_bytes > MAX_OUTPUT_BYTES {
-            let Some(oldest) = self.keys.pop_front() else {
-                break;
-            };
-            self.output_bytes -= self
-                .outputs
-                .remove(&oldest)
-                .map_or(0, |output| output.len());
-        }
-
-        self.keys.push_back(key);
-        self.outputs.insert(key, Arc::new(output));
-    }
-
     pub(crate) fn reconfigure(&mut self, configuration: &Configuration) {
         let membership = Arc::make_mut(&mut self.membership);
         let mut former = std::mem::take(&mut membership.members);
@@ -382,6 +385,7 @@ mod tests {
     use super::*;
     use crate::audit::Audit;
     use crate::codec;
+    use crate::versions::Announcement;
 
     fn three_voters() -> Ledger {
         let mut ledger = Ledger::default();
@@ -461,6 +465,24 @@ mod tests {
         let membership = restored(&ledger).membership;
         assert!(membership.has_announced(2, &report(1)));
         assert!(membership.disputes.is_empty());
+    }
+
+    #[test]
+    fn a_member_of_release_0_1_5_holds_back_the_meaning_of_keys() {
+        let mut ledger = three_voters();
+        assert_eq!(ledger.membership.can_keep_keys(1), None);
+
+        let of_release_0_1_5 = Announcement {
+            version: 0,
+            format: 1,
+        };
+        let versions = &mut Arc::make_mut(&mut ledger.membership).versions;
+        versions.record(2, Role::Voter, of_release_0_1_5);
+        propose(&mut ledger, 3, report(0), &[]);
+        assert_eq!(restored(&ledger).membership.can_keep_keys(1), Some(false));
+
+        propose(&mut ledger, 2, report(0), &[]);
+        assert_eq!(restored(&ledger).membership.can_keep_keys(1), Some(true));
     }
 
     #[test]

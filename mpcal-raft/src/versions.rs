@@ -17,8 +17,10 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-/// The level of the encodings that this release reads. That of 0.1.3 is 0.
-pub(crate) const FORMAT: u8 = 1;
+/// The level of the encodings and notices that this release reads. That of 0.1.3 is 0, and that of 0.1.5 is 1.
+pub(crate) const FORMAT: u8 = 2;
+/// The first level that reads [`Notice::KeepKeys`](crate::ledger::Notice::KeepKeys).
+pub(crate) const KEYS_FORMAT: u8 = 2;
 
 /// A version and two ids, as the ledger stores them.
 pub(crate) type Record = (u32, i64, i64);

@@ -39,6 +39,9 @@ struct EntryRecord {
     checksum: u64,
     /// The idempotency key and the output of each command that was executed.
     outputs: Vec<(Option<u128>, EncodedOutput)>,
+    /// The digest of each of those commands for which the ledger has one, by key.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    digests: BTreeMap<u128, u64>,
 }
 
 /// The part of a snapshot that follows the ledger.
@@ -194,11 +197,17 @@ impl<D: DiskStateMachine> DiskBackend<D> {
                 Ok((output, digest))
             })?;
 
+            let keys = outputs.iter().filter_map(|(key, _)| *key);
+            let digests = keys
+                .filter_map(|key| Some((key, interpreter.ledger.digest_for(key)?)))
+                .collect();
+
             *checksum = extend_checksum(*checksum, entry);
             records.push(EntryRecord {
                 index,
                 checksum: *checksum,
                 outputs,
+                digests,
             });
         }
         Ok(codec::encode(&records).map_err(Error::failed)?.into_vec())
@@ -287,7 +296,8 @@ impl<D: DiskStateMachine> Backend for DiskBackend<D> {
             self.checksum = record.checksum;
             for (key, output) in record.outputs {
                 if let Some(key) = key {
-                    interpreter.ledger.remember(key, output);
+                    let digest = record.digests.get(&key).copied();
+                    interpreter.ledger.remember(key, digest, output);
                 }
             }
         }

@@ -95,16 +95,18 @@ impl Interpreter {
         let mut digest = Digest::default();
         let mut outputs = Vec::with_capacity(proposal.commands.len());
 
-        for command @ (key, _) in &proposal.commands {
-            if let Some(output) = key.and_then(|key| self.ledger.output_for(key)) {
-                outputs.push(output.clone());
+        for command @ (key, bytes) in &proposal.commands {
+            let command_digest = key.and_then(|_| self.ledger.digest(bytes));
+            if let Some(response) = key.and_then(|key| self.ledger.response_to(key, command_digest))
+            {
+                outputs.push(response);
                 continue;
             }
 
             let (output, output_digest) = execute(command)?;
             digest.append(output_digest);
             if let Some(key) = key {
-                self.ledger.remember(*key, output.clone());
+                self.ledger.remember(*key, command_digest, output.clone());
             }
             outputs.push(output);
         }

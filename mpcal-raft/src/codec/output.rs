@@ -14,8 +14,12 @@ use crate::error::Error;
 
 /// The start of the text that replaces an output which cannot be encoded.
 const NO_OUTPUT: [u8; 2] = [RESERVED, 0];
+/// The response to a retry whose output has been discarded.
+const DISCARDED: [u8; 2] = [RESERVED, 0xff];
+/// The response to a command whose idempotency key belongs to another.
+const KEY_REUSED: [u8; 2] = [RESERVED, 0xfe];
 
-/// An output, or the reason why it cannot be encoded. It is stored as a byte string, like [`Encoded`].
+/// An output, or the reason why there is none. It is stored as a byte string, like [`Encoded`].
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct EncodedOutput(SmallVec<u8, 16>);
 
@@ -28,7 +32,22 @@ impl EncodedOutput {
         }
     }
 
+    pub(crate) fn discarded() -> Self {
+        DISCARDED.to_vec().into()
+    }
+
+    pub(crate) fn key_reused() -> Self {
+        KEY_REUSED.to_vec().into()
+    }
+
     pub(crate) fn decode<T: Serialize + DeserializeOwned>(&self) -> Result<T, Error> {
+        if self[..] == DISCARDED {
+            return Err(Error::OutputDiscarded);
+        }
+        if self[..] == KEY_REUSED {
+            return Err(Error::KeyReused);
+        }
+
         let output = match self.strip_prefix(&NO_OUTPUT) {
             Some(reason) => Err(String::from_utf8_lossy(reason).into_owned()),
             None => decode(self),

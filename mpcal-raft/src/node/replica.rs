@@ -60,11 +60,13 @@ impl<S: Replicated> Replica<S> {
     /// Replicates `command` like [`propose`](Self::propose), unless a command with the idempotency key `key` has been
     /// applied. In that case, returns the earlier output. It is therefore safe to retry, also on another member.
     ///
-    /// Use a unique key for each operation, such as a UUID. The group remembers its last 100,000 keys, or fewer if
-    /// their outputs exceed 64 MiB. A later retry takes effect again.
+    /// Use a unique key for each operation, such as a UUID. The group remembers its last 100,000 keys, and the
+    /// newest 64 MiB of their outputs. A retry after 100,000 other keys takes effect again.
     ///
     /// # Errors
-    /// Fails like `propose`.
+    /// Fails like `propose`. Also fails, without effect, with [`Error::OutputDiscarded`] if the earlier output is gone,
+    /// and with [`Error::KeyReused`] if the earlier command was another. Two commands are the same if they serialize
+    /// alike, apart from the order of a map's entries. A `HashSet` that is built again does not, so use a `BTreeSet`.
     pub async fn propose_once(&self, key: u128, command: S::Command) -> Result<S::Output> {
         self.propose_keyed(Some(key), command).await
     }
@@ -84,6 +86,9 @@ impl<S: Replicated> Replica<S> {
         // the queue of commands instead.
         let call = std::pin::pin!(async {
             crate::upgrade::admit(&self.group, &self.requests, version, encoding).await?;
+            if key.is_some() {
+                crate::upgrade::keep_keys(&self.group, &self.requests).await?;
+            }
             self.requests.propose((key, command)).await
         });
         let output = mpcal_runtime::host::timeout(self.group.settings.request_timeout, call).await;

@@ -46,6 +46,47 @@ async fn a_key_deduplicates_across_members_and_snapshots() {
     assert_eq!(length(&one).await, 21);
 }
 
+/// A counter whose commands are the sizes of their outputs.
+#[derive(Default, Serialize, Deserialize)]
+struct Exports(u64);
+
+impl StateMachine for Exports {
+    type Command = usize;
+    type Output = String;
+
+    fn apply(&mut self, size: usize) -> String {
+        self.0 += 1;
+        " ".repeat(size)
+    }
+}
+
+#[tokio::test]
+async fn a_key_outlasts_its_output_and_belongs_to_one_command() {
+    let data = tempfile::tempdir().unwrap();
+    let start = || Replica::<Exports>::start(Config::single(data.path()));
+    let mut replica = start().await.unwrap();
+    replica.propose_once(1, 1).await.unwrap();
+    assert_eq!(replica.propose_once(1, 2).await, Err(Error::KeyReused));
+    replica.propose_once(2, 64 << 20).await.unwrap();
+    replica.propose_once(3, 1).await.unwrap();
+
+    // The keys come from memory, then from the log, and then from a snapshot.
+    for round in 0..3 {
+        assert_eq!(
+            replica.propose_once(1, 1).await,
+            Err(Error::OutputDiscarded)
+        );
+        assert_eq!(replica.propose_once(1, 2).await, Err(Error::KeyReused));
+        assert_eq!(replica.read(|exports| exports.0).await, Ok(3));
+
+        if round == 1 {
+            replica.snapshot().await.unwrap();
+        }
+        stop([replica]).await;
+        replica = start().await.unwrap();
+    }
+}
+
 #[tokio::test]
 async fn a_node_with_another_secret_gets_no_answers() {
     let cluster = Cluster::new(3);

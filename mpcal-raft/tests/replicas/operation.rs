@@ -410,7 +410,11 @@ fn a_backup_under_load_restores_its_commands_and_keys() {
         Node::restore::<Journal>(fresh(), GROUP, "backup").await?;
         let restored = Replica::<Journal>::start(fresh()).await?;
         host::sleep(2 * ELECTION_TIMEOUT).await;
-        assert_eq!(restored.propose_once(7, "twice".into()).await?, 2);
+        assert_eq!(restored.propose_once(7, "once".into()).await?, 2);
+        assert_eq!(
+            restored.propose_once(7, "twice".into()).await,
+            Err(Error::KeyReused)
+        );
 
         two.node().stop_group(GROUP).await?;
         let two = renew(&two).await?;
