@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use anyhow::{Context, Result, bail, ensure};
 use mpcal_runtime::value::{Function, Seq, Set, Str};
 
-pub use self::file::{Encoder, Header, Reader};
+pub use self::file::{Caveats, Encoder, Header, Reader};
 pub use self::records::{KeyRecord, LeaseRecord, MetaRecord, Record};
 use crate::raft::{Blob, Change, Content, Delta, Lease, Meta, Store};
 use crate::{defaults, state, store};
@@ -69,8 +69,8 @@ pub fn records(store: &Store) -> impl Iterator<Item = Record> + Send + '_ {
 
 /// Returns the header of a backup of `store`, which belongs to the cluster `cluster_id`.
 #[must_use]
-pub fn header(store: &Store, cluster_id: u64) -> Header {
-    Header::new("raftkv", cluster_id, state::revision(store))
+pub fn header(store: &Store, cluster_id: u64, caveats: Caveats) -> Header {
+    Header::new("raftkv", cluster_id, state::revision(store), caveats)
 }
 
 /// Reads the rest of a backup, and returns the store that it describes.

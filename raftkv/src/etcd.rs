@@ -26,7 +26,7 @@ mod watch;
 mod write_window;
 
 pub(crate) use self::auth::AuthState;
-pub use self::auth::bootstrap_password;
+pub use self::auth::{bootstrap_password, enable_root_login};
 #[allow(deprecated, reason = "earlier releases had these names here")]
 pub use self::compat::Door;
 pub use self::error::EtcdError;

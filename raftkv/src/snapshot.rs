@@ -62,6 +62,8 @@ fn status(file: &Path, format: Format) -> Result<()> {
         ("totalKey", json!(store.keys.len())),
         ("totalLease", json!(store.leases.len())),
         ("totalSize", json!(reader.size())),
+        ("mayBeStale", json!(header.may_be_stale)),
+        ("lacksLogin", json!(header.lacks_login)),
         ("source", json!(header.source)),
         ("clusterId", json!(header.cluster_id)),
         ("format", json!(header.format)),

@@ -9,7 +9,8 @@
 //! | checksum | the SHA-256 of everything before it |
 //!
 //! `etcdctl snapshot save` requires the last two. A reader skips unknown fields and records, so `format` grows only
-//! with a change that older readers must not ignore.
+//! with a change that older readers must not ignore. A backup has format 2 if its header has a condition for the restore,
+//! and otherwise format 1.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader, Read, Seek, Take};
@@ -24,8 +25,8 @@ use sha2::{Digest, Sha256};
 use super::records::{Envelope, Record};
 
 const SIGNATURE: &[u8] = b"raftkv backup\n";
-/// The version of the format that this release writes, and the highest that it reads.
-const FORMAT: u64 = 1;
+/// The highest version of the format that this release reads.
+const FORMAT: u64 = 2;
 const BLOCK: u64 = 512;
 const CHECKSUM: u64 = 32;
 /// The size in bytes of a record's length.
@@ -48,19 +49,37 @@ pub struct Header {
     pub cluster_id: String,
     /// The revision at which the data was read.
     pub revision: i64,
+    /// `true` if the source needed a login that the records do not enforce. Release 0.1.5 did not record this.
+    #[serde(default)]
+    pub lacks_login: Option<bool>,
+    /// `true` if the source had no quorum, so that the backup may lack acknowledged writes.
+    #[serde(default)]
+    pub may_be_stale: bool,
+}
+
+/// The circumstances of a backup that the operator must answer for at a restore.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Caveats {
+    /// `true` if the source needed a login that the records do not enforce.
+    pub lacks_login: bool,
+    /// `true` if the source had no quorum.
+    pub may_be_stale: bool,
 }
 
 impl Header {
     /// Returns the header that this release writes.
     #[must_use]
-    pub fn new(source: &str, cluster_id: u64, revision: i64) -> Self {
+    pub fn new(source: &str, cluster_id: u64, revision: i64, caveats: Caveats) -> Self {
         let writer = concat!("raftkv ", env!("CARGO_PKG_VERSION")).to_owned();
+        let has_caveat = caveats.lacks_login || caveats.may_be_stale;
         Self {
-            format: FORMAT,
+            format: if has_caveat { 2 } else { 1 },
             writer,
             source: source.to_owned(),
             cluster_id: format!("{cluster_id:x}"),
             revision,
+            lacks_login: Some(caveats.lacks_login),
+            may_be_stale: caveats.may_be_stale,
         }
     }
 }
@@ -77,7 +96,7 @@ impl Encoder {
     /// Starts a file with `header`.
     #[must_use]
     pub fn new(header: &Header) -> Self {
-        let header = serde_json::to_vec(header).expect("a header has only strings and numbers");
+        let header = serde_json::to_vec(header).expect("a header has only scalars");
         Self {
             buffer: [SIGNATURE, &header, b"\n"].concat()[..].into(),
             hash: Sha256::new(),

@@ -13,6 +13,7 @@
 mod audit;
 pub(super) mod needs;
 mod policy;
+mod restored;
 mod service;
 mod token;
 
@@ -31,6 +32,7 @@ use tonic::{Code, Status};
 use self::audit::Audit;
 pub(super) use self::needs::Need;
 use self::policy::{Policy, User};
+pub use self::restored::enable_root_login;
 pub use self::token::bootstrap_password;
 use self::token::{Claims, TokenUses};
 use super::EtcdService;
@@ -338,7 +340,7 @@ impl EtcdService {
     }
 
     /// Returns `true` if the cluster's secret keeps anonymous clients out while authentication is disabled.
-    fn requires_bootstrap_login(&self) -> bool {
+    pub(super) fn requires_bootstrap_login(&self) -> bool {
         self.settings.consensus.requires_secret() && !self.settings.api.allow_anonymous
     }
 

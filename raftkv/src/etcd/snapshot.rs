@@ -14,7 +14,7 @@ use tonic::codegen::BoxStream;
 
 use super::EtcdService;
 use super::api::{ResponseHeader, SnapshotResponse};
-use crate::backup::{self, Encoder};
+use crate::backup::{self, Caveats, Encoder};
 use crate::raft::Store;
 use crate::state;
 
@@ -27,13 +27,14 @@ impl EtcdService {
     /// Handles `Maintenance.Snapshot`.
     ///
     /// The backup has every acknowledged write if there is a quorum. Otherwise it has this server's state, as in etcd,
-    /// because a cluster that has lost its quorum is rebuilt from such a backup.
+    /// because a cluster that has lost its quorum is rebuilt from such a backup. The file then says so.
     pub(super) async fn handle_snapshot(&self) -> Result<BoxStream<SnapshotResponse>, Status> {
         let current = if self.handle.leader().is_some() {
             self.linearizable_store().await.ok()
         } else {
             None
         };
+        let may_be_stale = current.is_none();
         let store = match current {
             Some(store) => store,
             None => {
@@ -43,9 +44,16 @@ impl EtcdService {
                 self.serializable_store().await?
             }
         };
+
+        // The cluster's secret is no part of a backup.
+        let caveats = Caveats {
+            lacks_login: self.requires_bootstrap_login() && !self.auth.is_enabled(&store),
+            may_be_stale,
+        };
         let header = self.header(state::revision(&store));
         let (sender, mut receiver) = mpsc::channel(1);
-        let encoding = stream::once(encode(store, header, sender)).filter_map(|_| ready(None));
+        let encoding =
+            stream::once(encode(store, header, caveats, sender)).filter_map(|_| ready(None));
         Ok(Box::pin(
             stream::select(stream::poll_fn(move |cx| receiver.poll_recv(cx)), encoding).map(Ok),
         ))
@@ -56,6 +64,7 @@ impl EtcdService {
 async fn encode(
     store: Store,
     header: ResponseHeader,
+    caveats: Caveats,
     to: mpsc::Sender<SnapshotResponse>,
 ) -> Option<()> {
     let mut size = 0;
@@ -65,7 +74,7 @@ async fn encode(
             yield_now().await;
         }
     }
-    let mut encoder = Encoder::new(&backup::header(&store, header.cluster_id));
+    let mut encoder = Encoder::new(&backup::header(&store, header.cluster_id, caveats));
     let mut remaining_bytes = encoder.final_size(size);
     let mut response = |blob: Bytes| {
         remaining_bytes = remaining_bytes.saturating_sub(blob.len() as u64);

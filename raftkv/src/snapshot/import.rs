@@ -9,7 +9,7 @@ use bytes::Bytes;
 use clap::Args;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use prost::Message;
-use raftkv::backup::{Encoder, Header, KeyRecord, LeaseRecord, Record};
+use raftkv::backup::{Caveats, Encoder, Header, KeyRecord, LeaseRecord, Record};
 use raftkv::etcd::api::{
     KeyValue, LeaseLeasesRequest, LeaseTimeToLiveRequest, RangeRequest, ResponseHeader,
 };
@@ -56,7 +56,11 @@ pub(super) async fn run(arguments: &Arguments) -> Result<()> {
         .unwrap_or(Path::new("."));
     let file = NamedTempFile::new_in(directory)
         .with_context(|| format!("cannot write to {}", directory.display()))?;
-    let encoder = Encoder::new(&Header::new("etcd", cluster_id, revision));
+    let caveats = Caveats {
+        lacks_login: source.needs_login(&arguments.source).await,
+        may_be_stale: false,
+    };
+    let encoder = Encoder::new(&Header::new("etcd", cluster_id, revision, caveats));
     let mut import = Import {
         source: &source,
         file,
@@ -98,9 +102,10 @@ pub(super) async fn run(arguments: &Arguments) -> Result<()> {
              and import again, or restore with --bump-revision"
         );
     }
-    if arguments.source.has_user() {
+    if caveats.lacks_login {
         eprintln!(
-            "warning: users and roles are not imported, because etcd does not reveal passwords: create them again"
+            "warning: users and roles are not imported, because etcd does not reveal passwords: restore with \
+             --root-password-file, and create the others again"
         );
     }
     Ok(())

@@ -6,9 +6,10 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
-use raftkv::backup::{self, Reader};
+use raftkv::backup::{self, Header, Reader};
 use raftkv::cluster;
 use raftkv::config::{self, Options};
+use raftkv::etcd::enable_root_login;
 use raftkv::settings::ConsensusSettings;
 
 /// Options of `raftkv snapshot restore`. Those that `etcdutl` also has take their names from it.
@@ -36,6 +37,15 @@ pub(crate) struct Arguments {
     /// Accept a backup whose checksum is wrong
     #[arg(long)]
     skip_hash_check: bool,
+    /// Accept a backup that was made without a quorum, and may lack acknowledged writes
+    #[arg(long)]
+    allow_stale: bool,
+    /// Enable authentication, with the password in this file for the user root; the same on every member
+    #[arg(long, value_name = "FILE")]
+    root_password_file: Option<PathBuf>,
+    /// Leave authentication disabled, although the backup's source needed a login
+    #[arg(long, conflicts_with = "root_password_file")]
+    without_authentication: bool,
 }
 
 /// The flags that describe a member as they do for `raftkv server`.
@@ -56,6 +66,34 @@ struct Member {
 }
 
 impl Arguments {
+    /// Fails unless the options answer for each caveat in the `header` of the backup.
+    fn check_caveats(&self, header: &Header, settings: &ConsensusSettings) -> Result<()> {
+        let file = self.file.display();
+        ensure!(
+            !header.may_be_stale || self.allow_stale,
+            "{file} was made without a quorum, so it may lack acknowledged writes: use another backup, start the member \
+             with the newest data with --force-new-cluster, or accept the loss with --allow-stale"
+        );
+
+        // A cluster file's secret keeps anonymous clients out as well.
+        let has_login = self.root_password_file.is_some() || settings.secret.is_some();
+        if has_login || self.without_authentication {
+            return Ok(());
+        }
+        ensure!(
+            header.lacks_login != Some(true),
+            "the source of {file} needed a login that the backup does not enforce, so anybody could read its keys: enable \
+             authentication with --root-password-file, or pass --without-authentication"
+        );
+        if header.lacks_login.is_none() && header.source == "etcd" {
+            eprintln!(
+                "warning: {file} does not record whether etcd needed a login, and authentication is disabled: restore \
+                 with --root-password-file to enable it"
+            );
+        }
+        Ok(())
+    }
+
     fn settings(&self) -> Result<ConsensusSettings> {
         let Member {
             name,
@@ -119,11 +157,20 @@ pub(super) async fn run(arguments: &Arguments) -> Result<()> {
     let unreadable = || format!("cannot read {}", arguments.file.display());
     let mut reader =
         Reader::open(&arguments.file, !arguments.skip_hash_check).with_context(unreadable)?;
-    let store = backup::restore(&mut reader, bump).with_context(unreadable)?;
+    arguments.check_caveats(reader.header(), &settings)?;
+    let mut store = backup::restore(&mut reader, bump).with_context(unreadable)?;
     let key_count = store.keys.len();
     let revision = store.compacted;
     // Servers with different contents must never take each other for members of one cluster.
     settings.token = format!("{} {} {revision}", settings.token, reader.checksum());
+    if let Some(path) = &arguments.root_password_file {
+        let text =
+            fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
+        let password = text.trim_end_matches(['\r', '\n']);
+        let hash = enable_root_login(&mut store, password, &settings.token)?;
+        settings.token = format!("{} {hash}", settings.token);
+    }
+
     if let Err(error) = cluster::create_data_directory(&settings, store).await {
         if !existed {
             let _ = fs::remove_dir_all(&settings.data);

@@ -9,10 +9,10 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::Args;
 use hyper_util::rt::TokioIo;
 use mpcal_runtime::host::{self, Address, Duplex};
-use raftkv::etcd::api::AuthenticateRequest;
 use raftkv::etcd::api::auth_client::AuthClient;
 use raftkv::etcd::api::kv_client::KvClient;
 use raftkv::etcd::api::lease_client::LeaseClient;
+use raftkv::etcd::api::{AuthStatusRequest, AuthenticateRequest};
 use raftkv::settings::outgoing_tls;
 use rustls::pki_types::ServerName;
 use tokio_rustls::TlsConnector;
@@ -50,10 +50,6 @@ pub(crate) struct Arguments {
 }
 
 impl Arguments {
-    pub(super) fn has_user(&self) -> bool {
-        self.user.is_some()
-    }
-
     /// Returns the TLS settings, or `None` for a URL without TLS.
     fn tls(&self) -> Result<Option<TlsConnector>> {
         if !self.from.starts_with("https://") {
@@ -151,6 +147,22 @@ impl Source {
             );
         }
         Ok(Self(InterceptedService::new(channel, Token(token))))
+    }
+
+    /// Returns `true` if the etcd, which was reached with `arguments`, needs a login.
+    pub(super) async fn needs_login(&self, arguments: &Arguments) -> bool {
+        // A login fails while authentication is disabled.
+        if arguments.user.is_some() {
+            return true;
+        }
+
+        // etcd answers only root, and not at all before 3.5. A certificate may then have named a user.
+        let status = AuthClient::new(self.0.clone())
+            .auth_status(AuthStatusRequest {})
+            .await;
+        status.map_or(arguments.cert.is_some(), |status| {
+            status.into_inner().enabled
+        })
     }
 
     pub(super) fn kv(&self) -> KvClient<InterceptedService<Channel, Token>> {

@@ -8,6 +8,8 @@ use crate::store::{KeyRange, blob};
 
 /// The name of the user and of the role that have every permission.
 pub(super) const ROOT: &str = "root";
+/// The length of the longest password, in bytes. bcrypt would ignore the rest.
+pub(super) const MAX_PASSWORD: usize = 72;
 /// The first byte of an encoded policy: the version of its format.
 const FORMAT: u8 = 1;
 /// The amount that a new password adds to a user's stamp. It exceeds any revision of the policy.

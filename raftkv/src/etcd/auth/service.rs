@@ -7,18 +7,15 @@ use mpcal_runtime::host;
 use mpcal_runtime::resource::Secret;
 use tonic::{Code, Request, Response, Status};
 
-use super::policy::{Grant, Policy, ROOT, User};
+use super::policy::{Grant, MAX_PASSWORD, Policy, ROOT, User};
 use super::token::{self, Claims};
-use super::{ENTRY, USER_EMPTY};
+use super::{ENTRY, USER_EMPTY, restored};
 use crate::etcd::api::permission::Type;
 use crate::etcd::api::{self, Permission, ResponseHeader, auth_server};
 use crate::etcd::error::EtcdError;
 use crate::etcd::{EtcdService, kv};
 use crate::raft::{Action, Failure};
 use crate::{state, store};
-
-/// The length of the longest password, in bytes. bcrypt would ignore the rest.
-const MAX_PASSWORD: usize = 72;
 
 const NO_ROOT_USER: EtcdError = EtcdError(
     Code::FailedPrecondition,
@@ -251,8 +248,13 @@ impl auth_server::Auth for EtcdService {
         let hash = self
             .password_hash(request.password, &request.hashed_password)
             .await?;
+        let token_key = host::random_bytes()?;
         let header = self
             .change_policy(|policy| {
+                if request.name == ROOT && restored::has_derived_key(policy) {
+                    policy.token_key = token_key;
+                }
+
                 let user = policy.users.get_mut(&request.name).ok_or(USER_NOT_FOUND)?;
                 // A user that was added without a password stays without one.
                 user.password = user.password.as_ref().map(|_| hash.clone());

@@ -15,6 +15,7 @@ use tempfile::TempDir;
 
 use super::*;
 use crate::cluster::{TIMEOUT, free_port, raftkv, text};
+use crate::node::{Gateway, Node, base64, channel};
 
 /// A backup in format 1, which every later release must be able to restore.
 const FORMAT_1: &[u8] = include_bytes!("format-1.backup");
@@ -231,6 +232,102 @@ async fn an_import_from_etcd_keeps_revisions_versions_and_leases() -> Result<()>
     import_from("etcd".into()).await
 }
 
+/// Downloads the backup of `node` to `backup.db`.
+async fn save(node: &Node, directory: &Path) -> Result<()> {
+    let mut client = MaintenanceClient::new(channel(node.port));
+    let responses = client.snapshot(SnapshotRequest {}).await?.into_inner();
+    let blobs: Vec<_> = responses
+        .map_ok(|response| response.blob)
+        .try_collect()
+        .await?;
+    Ok(fs::write(directory.join("backup.db"), blobs.concat())?)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_import_from_a_source_with_a_login_is_restored_with_a_login() -> Result<()> {
+    let directory = TempDir::new()?;
+    let directory = directory.path();
+    let source = Node::start(&[]).await;
+    let root = Gateway::new(source.port).enable_auth().await;
+    let key = serde_json::json!({ "key": base64("secret") });
+    root.call("kv/put", key.clone()).await.unwrap();
+    let url = format!("http://127.0.0.1:{}", source.port);
+    snapshot(
+        directory,
+        &format!("import backup.db --from {url} --user root:root"),
+    )?;
+
+    let refusal = snapshot(directory, "restore backup.db --data-dir open").unwrap_err();
+    assert!(
+        refusal.to_string().contains("--root-password-file"),
+        "{refusal}"
+    );
+    snapshot(
+        directory,
+        "restore backup.db --data-dir open --without-authentication",
+    )?;
+
+    fs::write(directory.join("password"), "first\n")?;
+    snapshot(
+        directory,
+        "restore backup.db --data-dir data --root-password-file password",
+    )?;
+    let data = directory.join("data");
+    let restored = Node::start(&[("data-dir", data.to_str().unwrap())]).await;
+    let anonymous = Gateway::new(restored.port);
+    assert!(anonymous.call("kv/range", key.clone()).await.is_err());
+    let root = anonymous.login("root", "first").await.unwrap();
+    assert_eq!(
+        root.call("kv/range", key.clone()).await.unwrap()["count"],
+        "1"
+    );
+
+    // The key for tokens follows from the first password, so it must go with that.
+    root.add_user("other").await;
+    let other = anonymous.login("other", "other").await.unwrap();
+    let change = serde_json::json!({ "name": "root", "password": "second" });
+    root.call("auth/user/changepw", change).await.unwrap();
+    let refusal = other.call("kv/range", key).await.unwrap_err();
+    assert!(refusal.contains("invalid auth token"), "{refusal}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backup_without_a_quorum_is_restored_only_on_request() -> Result<()> {
+    let directory = TempDir::new()?;
+    let directory = directory.path();
+    let urls = [peer_url(), peer_url()];
+    let members = format!("0={},1={}", urls[0], urls[1]);
+    let launch = async |name: &str, url: &str| {
+        let flags = [
+            ("name", name),
+            ("listen-peer-urls", url),
+            ("initial-advertise-peer-urls", url),
+            ("initial-cluster", members.as_str()),
+        ];
+        Node::launch("http", &flags).await
+    };
+    let survivor = launch("0", &urls[0]).await;
+    let lost = launch("1", &urls[1]).await;
+    host::timeout(TIMEOUT, survivor.server.handle.ready()).await?;
+
+    save(&survivor, directory).await?;
+    assert!(snapshot(directory, "status backup.db")?.contains("mayBeStale: false"));
+
+    drop(lost);
+    let mut leadership = survivor.server.handle.leadership();
+    host::timeout(TIMEOUT, leadership.wait_for(|now| now.leader.is_none()))
+        .await?
+        .unwrap();
+    save(&survivor, directory).await?;
+    assert!(snapshot(directory, "status backup.db")?.contains("mayBeStale: true"));
+
+    let refusal = snapshot(directory, "restore backup.db --data-dir data").unwrap_err();
+    assert!(refusal.to_string().contains("--allow-stale"), "{refusal}");
+    snapshot(directory, "restore backup.db --data-dir data --allow-stale")?;
+    Ok(())
+}
+
 #[test]
 fn bad_files_and_options_are_refused_and_leave_nothing_behind() -> Result<()> {
     let directory = TempDir::new()?;
@@ -258,9 +355,9 @@ fn bad_files_and_options_are_refused_and_leave_nothing_behind() -> Result<()> {
             "longer than the file",
         ),
         (
-            edited(b"\"format\":1", b"\"format\":2"),
+            edited(b"\"format\":1", b"\"format\":3"),
             "--skip-hash-check",
-            "has format 2",
+            "has format 3",
         ),
         (
             edited(b"\"revision\":4", b"\"revision\":2"),
