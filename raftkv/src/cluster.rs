@@ -131,7 +131,7 @@ impl Server {
             settings.data.display()
         );
 
-        let none = constants.no_configuration()?;
+        let none = constants.no_configuration();
         let base = Some(&stored.snapshot.configuration).filter(|stored| **stored != none);
         let mut last = constants.newest(base.unwrap_or(&origin.0.configuration), &stored.log)?;
         check_owner(settings, &this_member, last.members.get(&id))?;

@@ -143,7 +143,7 @@ impl DataDirectory {
         constants: &Constants,
     ) -> Result<Origin> {
         let identity = self.identity.load();
-        let none = constants.no_configuration()?;
+        let none = constants.no_configuration();
         if identity.disk != 0 {
             return Ok(Origin(Beginning {
                 identity,
