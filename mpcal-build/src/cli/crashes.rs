@@ -8,7 +8,8 @@ pub(super) struct CrashFlag {
     /// Let nodes crash and restart up to N times in all, between any two steps and after `Done`.
     ///
     /// A crash loses everything that is not durable, for all processes of the node. The model needs no crash branch.
-    /// Defaults to the comment `\* @crashes: N;` in the configuration or the model, and otherwise to 0.
+    /// Defaults to the comment `\* @crashes: N;` in the configuration or the model. Without one, a model that has durable
+    /// state or restarts gets 1, unless its crash branches model every effect of a crash. Any other model gets 0.
     #[arg(long, value_name = "N")]
     crashes: Option<u8>,
     /// Let up to N of the crashes also lose the node's disk, so that the node restarts with its initial values.

@@ -116,7 +116,7 @@ struct Check {
     open: Vec<String>,
     /// Treat each recorded restart as a node crash, as in `verify --crashes`. The model needs no crash branch.
     ///
-    /// This is the default if the configuration or the model has a positive `@crashes`.
+    /// This is the default for a model that `verify` checks with crashes.
     #[arg(long)]
     crashes: bool,
     /// Take the constants from the cluster file of the run. The logs themselves show which processes shared a node.

@@ -1,8 +1,8 @@
-//! Tests of `--crashes`, `@crashes`, `--lost-disks` and `--cluster`, and of the warnings about crashes that a check
-//! leaves out.
+//! Tests of `--crashes`, `@crashes`, `--lost-disks` and `--cluster`, and of the default number of crashes.
 
 mod additions;
 mod agreement;
+mod default;
 mod duplicates;
 mod exits;
 mod library;
@@ -12,7 +12,6 @@ mod pairs;
 mod placement;
 mod traces;
 mod view;
-mod warnings;
 
 use mpcal_compiler::{Compilation, Options, Source};
 
@@ -53,7 +52,7 @@ fn survives_a_crash(model: &str, configuration: &str) {
 #[track_caller]
 fn broken_by(node: &str, model: &str, configuration: &str) {
     let project = project(model, configuration);
-    project.expect("verify m.tla", 0, PASSED);
+    project.expect("verify --crashes 0 m.tla", 0, PASSED);
     project.expect("verify --crashes 1 m.tla", 1, &format!("NodeCrash({node})"));
 }
 
@@ -181,11 +180,11 @@ fn the_crashes_of_a_pluscal_translation_are_replaced_with_it() {
     let project = project(MEMORY, "INVARIANT RunsOnce");
     project.expect("pluscal --crashes 1 m.tla", 0, "");
     project.expect("pluscal --check --crashes 1 m.tla", 0, "");
-    project.expect("verify --as-tla m.tla", 0, PASSED);
+    project.expect("verify --as-tla --crashes 0 m.tla", 0, PASSED);
 
     assert!(
         !project
-            .expect("pluscal --stdout m.tla", 0, "")
+            .expect("pluscal --stdout --crashes 0 m.tla", 0, "")
             .contains("NodeCrash")
     );
 }

@@ -56,7 +56,7 @@ fn a_crash_repeats_only_the_messages_of_the_matching_inboxes() {
             "StaysRead == [][pc[{process}] = \"Done\" /\\ net[<<1, {receiver}>>] = <<>> => net'[<<1, {receiver}>>] = <<>>]_net\n===="
         );
         let project = project(&PAIRS.replace("====", &property), "PROPERTY StaysRead");
-        project.expect("verify m.tla", 0, PASSED);
+        project.expect("verify --crashes 0 m.tla", 0, PASSED);
         project.expect(
             "verify --crashes 1 m.tla",
             1,

@@ -301,13 +301,16 @@ fn the_argument_for_an_open_set_is_open() {
 }
 
 #[test]
-fn an_annotation_of_a_whole_library_must_be_repeated() {
-    let head = "\\* @crashes: 1;\nN == 1";
-    let quoted = project([head, COPY], ["\\* `@crashes: 1;`", "import A from L;"]);
-    quoted.expect("check M.tla", 0, "does not apply to its importer");
+fn the_importer_of_a_library_with_crashes_has_a_crash_by_default() {
+    let library = ["\\* @crashes: 2;\nN == 1", COPY];
+    project(library, ["", "import A from L;"]).expect("verify M.tla", 0, "at most 1 node crash");
 
-    let repeated = project([head, COPY], [head, "import A from L;"]);
-    assert_eq!(repeated.run("check M.tla"), (Some(0), String::new()));
+    let opted_out = project(library, ["\\* @crashes: 0;", "import A from L;"]);
+    assert!(
+        !opted_out
+            .expect("verify M.tla", 0, "")
+            .contains("node crash")
+    );
 }
 
 #[test]

@@ -74,7 +74,7 @@ impl<M: Model> Compiled<M> {
     pub(crate) fn warn_of_omissions(&self, checks_progress: bool) {
         let mut text = String::new();
         if self.omissions.crashes {
-            text += "warning[unchecked-crash]: `checker` leaves out the model's `@crashes`; \
+            text += "warning[unchecked-crash]: `checker` leaves out the model's crashes; \
                      check them with `Interpreted` or `mpcal-build verify`\n";
         }
         if self.omissions.environment_steps && checks_progress {

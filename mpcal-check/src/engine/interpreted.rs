@@ -40,8 +40,9 @@ use crate::search::{Error, SearchOptions};
 ///
 /// # Crashes
 ///
-/// If the model has a positive `@crashes`, searches explore its TLA+ translation with those crashes, as `verify` does.
-/// A search fails if the crashes cannot be added, as after [`with_code`](Self::with_code).
+/// If the model [has crashes](Compilation::crash_count), searches explore its TLA+ translation with them, as `verify`
+/// does. A search fails if the crashes cannot be added. Generated code has none, so after
+/// [`with_code`](Self::with_code) a positive `@crashes` is an error, and the model's default does not apply.
 ///
 /// # Examples
 ///

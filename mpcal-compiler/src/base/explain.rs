@@ -208,7 +208,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "link-across-crash",
-        "A process that calls `restart()` uses `ReliableLink` or `BoundedLink` in a check without `--crashes`. These macros keep every message across the restart, but real reliable mailboxes lose the messages that a crashed sender has not delivered, and may repeat those that a crashed receiver has just read. The model checker therefore misses real behaviour. Check with `--crashes`, use `DurableLink`, whose messages survive crashes, or use `LossyLink` and retransmit. With `--crashes`, only a sender on a `BoundedLink` gets the warning: after a restart, its earlier messages no longer count towards the real capacity.",
+        "A process that calls `restart()` uses `ReliableLink` or `BoundedLink` although `@crashes: 0` or `--crashes 0` turns node crashes off. These macros keep every message across the restart, but real reliable mailboxes lose the messages that a crashed sender has not delivered, and may repeat those that a crashed receiver has just read. The model checker therefore misses real behaviour. Check node crashes too, use `DurableLink`, whose messages survive crashes, or use `LossyLink` and retransmit. With node crashes, only a sender on a `BoundedLink` gets the warning: after a restart, its earlier messages no longer count towards the real capacity.",
     ),
     code(
         "link-as-queue",
@@ -344,7 +344,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "restart",
-        "The statement `restart()` cannot be expanded here. It is allowed only in the body of an archetype. It gives the process's volatile state its initial value, so all instances of the archetype must agree on that value, and the value must not depend on other global variables. It resets `x[self]` only for a parameter with one index. As a warning, this code reports a global variable that the archetype gets without `[_]` and writes: `restart()` keeps its value, but a real crash loses it. Mark that variable `@durable`, or assign it in the step that calls `restart()`.",
+        "The statement `restart()` cannot be expanded here. It is allowed only in the body of an archetype. It gives the process's volatile state its initial value, so all instances of the archetype must agree on that value, and the value must not depend on other global variables. It resets `x[self]` only for a parameter with one index. As a warning, this code reports a global variable that the archetype gets without `[_]` and writes: `restart()` keeps its value, but a real crash loses it, so such a model is checked with one node crash by default. Mark that variable `@durable`, or assign it in the step that calls `restart()`.",
     ),
     code(
         "return-outside-procedure",
@@ -408,7 +408,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "unchecked-crash",
-        "The model has durable state or a `Crash`, but its check leaves out a crash that a real node can suffer: at a label without a crash branch, after `Done`, or with the loss of a variable that `restart()` keeps. Add the comment `\\* @crashes: 1;` to the configuration or the model. `verify` and the translations then let every node crash between any two steps, as with `--crashes 1`, and the check needs no crash branch. `\\* @crashes: 0;` records that no node restarts, except as the model's own branches say.",
+        "The check has node crashes, but leaves out something that a real crash does. A mapping macro of your own has `crash: loses`, or has `crash: resets` for a variable that several nodes share, and the checker cannot reproduce that loss: model it in a crash branch, and write `\\* @crashes: 0;`. In a translation for TLC, a `VIEW` without `crashesLeft` can hide the crashes.",
     ),
     code(
         "unchecked-initial-value",

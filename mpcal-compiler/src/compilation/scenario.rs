@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use super::Compilation;
 use crate::back::tla::Crashes;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
-use crate::front::check::{warn_exceeded_capacities, warn_restarted_links, warn_unchecked_crashes};
+use crate::front::check::{leaves_out_crashes, warn_exceeded_capacities, warn_restarted_links};
 use crate::front::crashes::annotated_count;
 use crate::ir::contract::CrashRule;
 use crate::ir::normal::Normal;
@@ -23,13 +23,51 @@ impl Compilation {
         Self { scenario, ..self }
     }
 
+    /// Returns the number of node crashes that checks and translations have, or `None` if they have none by default.
+    ///
+    /// That is the [requested number](Self::requested_crashes). Without one, it is 1 for a model that is meant to
+    /// survive crashes, unless its crash branches model all that a crash does.
+    #[must_use]
+    pub fn crash_count(&self) -> Option<u8> {
+        self.requested_crashes().or_else(|| {
+            let Trees { model, normal } = self.normal()?;
+            super::on_stack(&self.options, || self.default_crashes(model, normal))
+        })
+    }
+
     /// Returns the number of node crashes that the scenario asks for, or else the `@crashes` annotation of the
     /// configuration or the model, raised to the number of lost disks. Returns `None` if there is no such number.
     #[must_use]
-    pub fn crash_count(&self) -> Option<u8> {
+    pub fn requested_crashes(&self) -> Option<u8> {
         self.scenario.crashes.or_else(|| {
             let annotated = self.annotated_crashes();
             annotated.max(self.scenario.implied_crashes())
+        })
+    }
+
+    /// Returns `Some(1)` if a check without node crashes would miss a behaviour that the model is meant to survive.
+    fn default_crashes(&self, model: &Model, normal: &Normal) -> Option<u8> {
+        let mut restarted_links = Diagnostics::default();
+        warn_restarted_links(model, &mut restarted_links);
+
+        let mut resolution_warnings = self.resolved().diagnostics.iter();
+        let keeps_variable = resolution_warnings.any(|warning| warning.code == "restart");
+
+        let is_needed = restarted_links.len() > 0
+            || keeps_variable
+            || self.imports_crashing_library()
+            || leaves_out_crashes(model, normal);
+        let has_node = model.processes.iter().any(|it| model.is_instance(it));
+        (is_needed && has_node).then_some(1)
+    }
+
+    /// Returns `true` if the model imports a library that is itself checked with crashes.
+    fn imports_crashing_library(&self) -> bool {
+        let files = self.files().into_iter();
+        let mut headers = files.flat_map(|(file, _)| &file.block.linkage.modules);
+        headers.any(|header| {
+            let library = self.sources.file(*header);
+            annotated_count(library).is_some_and(|count| count > 0)
         })
     }
 
@@ -43,42 +81,13 @@ impl Compilation {
 
     /// Warns of the crashes that a check of the model leaves out.
     pub(super) fn check_crashes(&self, model: &Model, normal: &Normal, out: &mut Diagnostics) {
-        let default = self
-            .annotated_crashes()
-            .max(self.scenario.implied_crashes());
-        let count = self.scenario.crashes.or(default);
-        if matches!(count, Some(1..)) {
-            crate::front::check::warn_volatile_resources(model, normal, out);
-        }
-
-        match count {
-            None => {
-                self.warn_library_crashes(out);
-                warn_restarted_links(model, out);
-                warn_unchecked_crashes(model, normal, out);
-            }
+        let requested = self.requested_crashes();
+        match requested.or_else(|| self.default_crashes(model, normal)) {
+            None => {}
             Some(0) => warn_restarted_links(model, out),
-            Some(_) => warn_exceeded_capacities(model, normal, out),
-        }
-    }
-
-    /// Warns of each library that is checked with crashes, for a model that states no number of its own.
-    fn warn_library_crashes(&self, out: &mut Diagnostics) {
-        let Some((file, _)) = self.files() else {
-            return;
-        };
-
-        for header in &file.block.linkage.modules {
-            let library = self.sources.file(*header);
-            if let Some(count @ 1..) = annotated_count(library) {
-                let message = "the `@crashes` of a library does not apply to its importer";
-                let help =
-                    format!("add `\\* @crashes: {count};` to the model, or `\\* @crashes: 0;`");
-                out.push(
-                    Diagnostic::warning("unchecked-crash", file.block.name.span, message)
-                        .and(*header, "this library is checked with crashes")
-                        .help(help),
-                );
+            Some(_) => {
+                crate::front::check::warn_volatile_resources(model, normal, out);
+                warn_exceeded_capacities(model, normal, out);
             }
         }
     }

@@ -56,7 +56,7 @@ pub(crate) use requests::check_requests;
 pub(crate) use split_variable::warn_split_variables;
 pub(crate) use unassigned_variable::warn_unassigned_variables;
 pub(crate) use unbounded_set::warn_unbounded_sets;
-pub(crate) use unchecked_crash::warn_unchecked_crashes;
+pub(crate) use unchecked_crash::leaves_out_crashes;
 pub(crate) use unchecked_initial_value::unchecked_initial_values;
 pub(crate) use unchecked_member::warn_unchecked_members;
 pub(crate) use undeployed_process::check_plain_processes;

@@ -24,7 +24,8 @@ use super::resolved::VariableId;
 #[non_exhaustive]
 pub struct Scenario {
     /// The maximum number of crashes in a behaviour. `None` stands for the `@crashes` annotation of the configuration
-    /// or the model, and otherwise for 0, but for no fewer than `lost_disks`.
+    /// or the model, but for no fewer than `lost_disks`, and otherwise for
+    /// [the model's default](crate::Compilation::crash_count).
     pub crashes: Option<u8>,
     /// The maximum number of those crashes in which the node also loses its disk, and restarts with its initial values.
     pub lost_disks: u8,

@@ -30,7 +30,10 @@ impl Interpreted {
     pub(super) fn with_scenario(mut self, compilation: &Compilation) -> Self {
         let translate = || translation_of(compilation).map(Box::new);
         self.translation = if self.archetypes().runs_generated_code() {
-            let has_crashes = compilation.crash_count().is_some_and(|count| count > 0);
+            // A search of generated code tests the compiler, so the model's default does not apply to it.
+            let has_crashes = compilation
+                .requested_crashes()
+                .is_some_and(|count| count > 0);
             let reason = "generated code has no crashes, so use `Interpreted::new`";
             has_crashes.then(|| Err(crash_error(reason)))
         } else if compilation.needs_translation() {
@@ -70,7 +73,7 @@ impl Interpreted {
 
 fn crash_error(reason: &str) -> String {
     format!(
-        "cannot check the crashes that `@crashes` asks for: {}\n\
+        "cannot check the model's crashes: {}\n\
          help: to check without crashes, call `Config::crashes(0)` or set `Scenario::crashes` to 0",
         reason.trim_end()
     )

@@ -35,7 +35,8 @@ pub(super) fn expose_crashes(
         if !reaches(&spec.definitions, &steps.term, is_action) {
             let message = format!("the configured behaviour has no {faults}");
             let help = format!(
-                "base it on `Next`, or add `\\E node \\in NodeLayout : {action}(node)` to its steps"
+                "base it on `Next`, or add `\\E node \\in NodeLayout : {action}(node)` to its steps;\n\
+                 to check without crashes, write `\\* @crashes: 0;`"
             );
             out.push(Diagnostic::error("configuration", configuration, message).help(help));
         }

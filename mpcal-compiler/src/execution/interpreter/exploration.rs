@@ -43,7 +43,10 @@ pub fn explore(
     let Some(Trees { model, normal }) = &compilation.specialized().and_then(complete) else {
         return Err(compilation.report(false));
     };
-    if compilation.crash_count().is_some_and(|count| count > 0) {
+    if compilation
+        .requested_crashes()
+        .is_some_and(|count| count > 0)
+    {
         return Err("error: `explore` cannot check the crashes that `@crashes` asks for\n\
              help: use `mpcal_check::Interpreted`, or call `Config::crashes(0)` to explore without crashes".to_owned());
     }

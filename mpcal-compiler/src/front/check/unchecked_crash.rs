@@ -1,120 +1,65 @@
-//! The lint `unchecked-crash`: a model is meant to survive crashes, but its check leaves some of them out.
+//! The test for a model that is meant to survive crashes, but whose own steps leave some of them out.
 //!
-//! It compares the crash branches of each instance with what a real crash of its node loses. It does not run on a model
-//! whose translation has the crash action.
+//! It compares the crash branches of each instance with what a real crash of its node loses. Such a model is checked
+//! with one node crash by default.
 
 use std::collections::{BTreeSet, HashSet};
 
-use crate::base::diagnostic::{Diagnostic, Diagnostics};
-use crate::base::source::Span;
+use super::link_across_crash::first_restart;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, End, Jump, Normal, Section, Step};
 use crate::ir::resolved::{Expr, ExprKind, Model, VariableId};
 use crate::ir::standard::Kind;
 use crate::ir::storage::{Backing, Delivery, ParameterStorage, ProcessStorage, uses};
 
-/// Warns of each crash that changes a process's state and that no crash branch models.
-pub(crate) fn warn_unchecked_crashes(model: &Model, normal: &Normal, out: &mut Diagnostics) {
+/// Returns `true` if some process recovers from crashes, and a crash has an effect that no crash branch models.
+pub(crate) fn leaves_out_crashes(model: &Model, normal: &Normal) -> bool {
     let all = ProcessStorage::of_instances(model, normal);
     if !all.iter().any(ProcessStorage::recovers) {
-        return;
+        return false;
     }
 
-    for storage in &all {
-        let sections = &normal.archetypes[storage.process.archetype.index()].sections;
-        let lint = Lint {
+    all.iter().any(|storage| {
+        let instance = Instance {
             model,
             normal,
             storage,
-            sections,
+            sections: &normal.archetypes[storage.process.archetype.index()].sections,
         };
-        if !storage.is_durable {
-            lint.check_labels(out);
-            lint.check_termination(out);
-        }
-        for parameter in &storage.parameters {
-            lint.check_variable(parameter, &all, out);
-            lint.check_link(parameter, out);
-        }
-    }
+        let starts_over = !storage.is_durable
+            && (instance.loses_local_state() || instance.final_section().is_some());
+        starts_over
+            || storage.parameters.iter().any(|parameter| {
+                instance.loses_variable(parameter, &all) || instance.loses_messages(parameter)
+            })
+    })
 }
 
-fn warning(span: Span, message: String, alternative: &str) -> Diagnostic {
-    Diagnostic::warning("unchecked-crash", span, message).help(format!(
-        "add the comment `\\* @crashes: 1;` to the configuration, so that `verify` runs with `--crashes 1`,\nor {alternative}"
-    ))
-}
-
-/// The check of one instance.
-struct Lint<'a> {
+/// The code and the storage of one instance.
+struct Instance<'a> {
     model: &'a Model,
     normal: &'a Normal,
     storage: &'a ProcessStorage<'a>,
     sections: &'a [Section],
 }
 
-impl Lint<'_> {
-    /// Reports the labels at which a crash loses the label or a local variable.
-    fn check_labels(&self, out: &mut Diagnostics) {
+impl Instance<'_> {
+    /// Returns `true` if a crash loses the label or a local variable at a label without a crash branch.
+    fn loses_local_state(&self) -> bool {
         let archetype = self.storage.process.archetype.index();
         let mut lost = uses::changed_variables(self.model, &self.normal.archetypes[archetype]);
         lost.retain(|variable| {
             self.storage.parameter(*variable).is_none() && self.storage.loses(*variable)
         });
 
-        let Some(first) = self.sections.first() else {
-            return;
-        };
-        let mut missing = self
-            .without_branch(&lost, !lost.is_empty())
-            .chain(self.called_sections());
-
-        let Some(section) = missing.next() else {
-            return;
-        };
-        let name = self.model.archetypes[archetype].name;
-        let message = format!(
-            "a restart of `{name}` at `{}` is not checked",
-            section.label
-        );
-        let diagnostic = warning(
-            section.span,
-            message,
-            "give each label the branch `or { await crash; restart(); }`",
-        )
-        .because(format!(
-            "a node that crashes here starts again at `{}`, with only its durable state",
-            first.label
-        ));
-        out.push(missing.fold(diagnostic, |diagnostic, other| {
-            diagnostic.and(other.span, "also here")
-        }));
+        self.without_branch(&lost, !lost.is_empty())
+            .chain(self.called_sections())
+            .next()
+            .is_some()
     }
 
-    fn check_termination(&self, out: &mut Diagnostics) {
-        let Some(last) = self.final_section() else {
-            return;
-        };
-        let archetype = &self.model.archetypes[self.storage.process.archetype.index()];
-
-        let message = format!(
-            "a restart of `{}` after `Done` is not checked",
-            archetype.name
-        );
-        out.push(
-            warning(last.span, message, "mark the archetype `@durable`").because(
-                "the process can terminate in this step, and runs again if its node restarts",
-            ),
-        );
-    }
-
-    /// Reports a volatile plain variable that a crash resets and a crash branch does not.
-    fn check_variable(
-        &self,
-        parameter: &ParameterStorage<'_>,
-        all: &[ProcessStorage<'_>],
-        out: &mut Diagnostics,
-    ) {
+    /// Returns `true` for a volatile plain variable that a crash resets and a crash branch does not.
+    fn loses_variable(&self, parameter: &ParameterStorage<'_>, all: &[ProcessStorage<'_>]) -> bool {
         let is_read = match parameter.global {
             Some(global) => {
                 ProcessStorage::parameters_over(all, global).any(ParameterStorage::is_read)
@@ -122,10 +67,10 @@ impl Lint<'_> {
             None => parameter.is_read(),
         };
         if parameter.backing != Backing::Memory || !parameter.is_written() || !is_read {
-            return;
+            return false;
         }
 
-        // `restart()` resets the entry at `self`, and has a warning of its own for a variable without an index.
+        // `restart()` resets only the entry at `self`.
         let mut writes = parameter.accesses.iter().filter(|access| access.is_write);
         let is_own = writes.all(|access| {
             access
@@ -133,57 +78,24 @@ impl Lint<'_> {
                 .iter()
                 .all(|index| matches!(index.kind, ExprKind::SelfId))
         });
+
+        // The warning `restart` covers a variable without an index.
         let is_reported = parameter.index_count == 0 && self.calls_restart();
         let lost = HashSet::from_iter((!is_reported).then_some(parameter.parameter));
         let has_no_branch = self.storage.is_durable
             && (self.final_section().is_some() || self.called_sections().next().is_some());
-        if is_own && !has_no_branch && self.without_branch(&lost, true).next().is_none() {
-            return;
-        }
-
-        let variable = self
-            .model
-            .variable(parameter.global.unwrap_or(parameter.parameter));
-        let message = format!("the loss of `{}` in a crash is not checked", variable.name);
-        let reason = if is_own {
-            "a crash resets this variable"
-        } else {
-            "a crash resets more than the entry at `self`"
-        };
-        out.push(
-            warning(
-                variable.span,
-                message,
-                "store the value in a `@durable` variable",
-            )
-            .because(reason),
-        );
+        !is_own || has_no_branch || self.without_branch(&lost, true).next().is_some()
     }
 
-    /// Reports a reliable link or a set of messages of a process that recovers, unless `link-across-crash` does.
-    fn check_link(&self, parameter: &ParameterStorage<'_>, out: &mut Diagnostics) {
-        let Some(mapping) = parameter
-            .mapping
-            .map(|id| &self.model.mapping_macros[id.index()])
-        else {
-            return;
-        };
-        let loses_messages = parameter.delivery() == Some(Delivery::Reliable)
+    /// Returns `true` for a reliable link or a set of messages of a process that recovers without `restart()`.
+    fn loses_messages(&self, parameter: &ParameterStorage<'_>) -> bool {
+        let is_volatile = parameter.delivery() == Some(Delivery::Reliable)
             || parameter.backing.kind() == Some(Kind::MessageSet);
-        if loses_messages && self.storage.recovers() && !self.calls_restart() {
-            let message = format!(
-                "the messages that `{}` loses in a crash are not checked",
-                mapping.name
-            );
-            out.push(
-                warning(mapping.span, message, "use `DurableLink`")
-                    .because("this link is not durable"),
-            );
-        }
+        is_volatile && self.storage.recovers() && !self.calls_restart()
     }
 
     fn calls_restart(&self) -> bool {
-        super::link_across_crash::first_restart(self.model, self.storage.process).is_some()
+        first_restart(self.model, self.storage.process).is_some()
     }
 
     /// Returns the sections that need a crash branch that resets `lost`, and have none. `has_state` is `false` if the
