@@ -546,6 +546,13 @@ impl Compilation {
                 .for_each(|warning| out.push(warning));
 
             let mut checkable = self.with_properties(&operators, out)?;
+            self.refuse_renamings(out);
+            crate::front::check::refuse_renamed_labels(
+                &self.sources,
+                &checkable.model,
+                &checkable.names.labels,
+                out,
+            );
             self.configuration()?
                 .refuse_translated(&checkable.names, out);
             specialize::specialize(&mut checkable.model, &mut checkable.normal);
@@ -587,8 +594,7 @@ impl Compilation {
         let libraries = &self.parsed.ok()?.libraries;
         libraries.hints.annotate(&self.sources, out);
         model.open_sets = crate::middle::annotations::open::find(&self.sources, &model, block);
-        crate::front::check::warn_impossible_labels(&model, &names, out);
-        crate::front::check::warn_renamed_labels(&self.sources, &model, &names.labels, out);
+        crate::front::check::check_impossible_labels(&model, &names, out);
         // Normalizing the block has already reported its diagnostics once.
         let normal = crate::middle::normalize::normalize(&mut model, &mut Diagnostics::default());
         Some(CheckableModel {

@@ -425,6 +425,12 @@ impl Run<'_> {
             new.code == "renamed-name" && shown.iter().all(|old| old.message != new.message)
         });
 
+        // TLC checks such a formula, so only the user's `--deny` makes it an error.
+        for warning in &mut warnings {
+            warning.severity = Severity::Warning;
+        }
+        let warnings = report::apply_deny(config, warnings);
+
         if let Some(denied) = warnings.iter().find(|d| d.severity == Severity::Error) {
             self.out.error(
                 Code::General,

@@ -121,11 +121,11 @@ fn a_property_may_read_a_constant_pc() {
 }
 
 #[test]
-fn a_mapping_clause_with_a_renamed_label_gets_a_warning() {
+fn a_mapping_clause_with_a_renamed_label_is_refused() {
     let model = RESOURCES
         .replace("ask:", "start:")
         .replace("faults, FALSE", "faults, pc[1] = \"start\"");
-    project(&model, "").expect("verify m.tla", 0, "`pc` of `holder` is never \"start\"");
+    project(&model, "").expect("verify m.tla", 1, "`pc` of `holder` is never \"start\"");
 }
 
 #[test]

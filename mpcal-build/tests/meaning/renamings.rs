@@ -1,9 +1,9 @@
-//! Tests of the warning `renamed-name`.
+//! Tests of `renamed-name` and `impossible-label`.
 
 use super::module;
 use crate::project::Project;
 
-const WARNING: &str = "warning[renamed-name]";
+const CODE: &str = "[renamed-name]";
 
 const MODEL: &str = r#"EXTENDS Naturals, Sequences
 CONSTANT Section
@@ -74,8 +74,8 @@ fn a_written_name_that_leaves_out_a_copy_is_reported() {
         ("ENABLED critical(1)", "`critical_`"),
         ("ENABLED Set(2)", "`Set2`"),
     ] {
-        let output = project(formula).expect("verify M.tla", 0, &format!("help: use {new_name}"));
-        assert_eq!(output.matches(WARNING).count(), 1, "{output}");
+        let output = project(formula).expect("verify M.tla", 1, &format!("help: use {new_name}"));
+        assert_eq!(output.matches(CODE).count(), 1, "{output}");
     }
 }
 
@@ -92,16 +92,21 @@ fn a_name_that_means_what_it_says_is_accepted() {
         "Values(spent) = {spent_}",
     ] {
         let output = project(formula).expect("verify --as-tla M.tla", 0, "no error was found");
-        assert!(!output.contains(WARNING), "{output}");
+        assert!(!output.contains(CODE), "{output}");
     }
 }
 
 #[test]
 fn each_route_reports_a_renamed_label_once() {
     let project = project(r#"pc[1] = "critical""#);
-    for command in ["verify --as-tla", "verify --crashes 1", "check", "tla"] {
-        let output = project.expect(&format!("{command} M.tla"), 0, WARNING);
-        assert_eq!(output.matches(WARNING).count(), 1, "{output}");
+    for (command, code) in [
+        ("verify --as-tla", 1),
+        ("verify --crashes 1", 1),
+        ("check", 0),
+        ("tla", 0),
+    ] {
+        let output = project.expect(&format!("{command} M.tla"), code, CODE);
+        assert_eq!(output.matches(CODE).count(), 1, "{output}");
     }
 }
 
@@ -119,7 +124,7 @@ Outside == pc[1] # "critical""#;
     )
     .unwrap();
 
-    project.expect("verify MC.tla", 0, WARNING);
+    project.expect("verify MC.tla", 1, CODE);
 }
 
 #[test]
@@ -135,15 +140,16 @@ fn the_drop_in_mode_reports_a_renamed_label_once() {
 }
 
 #[test]
-fn strict_denies_a_renamed_label_only_in_edition_2() {
-    for (edition, code) in [(1, 0), (2, 1)] {
-        let project = project(&format!("pc[1] = \"critical\"\n\\* @edition: {edition};"));
-        for command in [
-            "verify --deny strict M.tla",
-            "verify --deny strict --as-tla M.tla",
-        ] {
-            project.expect(command, code, "[renamed-name]");
-        }
+fn only_a_checked_formula_fails_the_check() {
+    project("TRUE\nUnchecked == pc[1] = \"critical\"").expect(
+        "verify M.tla",
+        0,
+        "warning[renamed-name]",
+    );
+
+    for command in ["verify M.tla", "verify --as-tla M.tla"] {
+        project(r#"pc[1] = "critical""#).expect(command, 1, "error[renamed-name]");
+        project(r#"pc[1] = "critcal""#).expect(command, 1, "error[impossible-label]");
     }
 }
 
@@ -163,7 +169,7 @@ fn a_step_may_use_neither_name_of_a_renamed_label() {
                 output.contains("a label of `left` that has two names"),
                 "{output}"
             );
-            assert_eq!(output.matches(WARNING).count(), 1, "{output}");
+            assert_eq!(output.matches(CODE).count(), 1, "{output}");
         }
 
         std::fs::write(project.path("M.cfg"), "SPECIFICATION Spec").unwrap();

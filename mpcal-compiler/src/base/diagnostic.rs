@@ -205,9 +205,14 @@ impl Diagnostics {
         self.list
     }
 
-    /// Removes each diagnostic with one of the `general` codes if a more specific one starts at the same place. A warning
-    /// does not supersede an error.
+    /// Removes each diagnostic with one of the `general` codes if a more specific one starts at the same place, and each
+    /// warning that an error repeats. A warning does not supersede an error.
     pub(crate) fn remove_superseded(&mut self, general: &[&str]) {
+        let key = |d: &Diagnostic| (d.code, d.primary.span, d.message.clone());
+        let errors: Vec<_> = self.errors().into_iter().map(key).collect();
+        self.list
+            .retain(|d| d.severity == Severity::Error || !errors.contains(&key(d)));
+
         let specific = self.list.iter().filter(|d| !general.contains(&d.code));
         let place = |d: &Diagnostic| (d.primary.span.start, d.severity);
         let places: Vec<_> = specific.map(place).collect();
@@ -226,6 +231,16 @@ impl Diagnostics {
     pub(crate) fn append(&mut self, other: &Self) {
         for diagnostic in other.iter() {
             self.push(diagnostic.clone());
+        }
+    }
+
+    /// Adds the diagnostics of `other`, each with the given severity.
+    pub(crate) fn append_as(&mut self, other: &Self, severity: Severity) {
+        for diagnostic in other.iter() {
+            self.push(Diagnostic {
+                severity,
+                ..diagnostic.clone()
+            });
         }
     }
 

@@ -180,7 +180,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "impossible-label",
-        "An invariant or a property compares `pc` with a string that is not a label in the translation. `pc` can never equal that string, so the property may hold vacuously. Either the label is misspelt, or the translation had to rename it, because PlusCal keywords such as `begin` and `end` cannot be labels in PlusCal. This warning comes from `mpcal-build verify` and the other commands that evaluate the configuration's properties.",
+        "An invariant or a property compares `pc` with a string that is not a label in the translation. `pc` can never equal that string, so the property may hold vacuously. Either the label is misspelt, or the translation had to rename it, because PlusCal keywords such as `begin` and `end` cannot be labels in PlusCal. `mpcal-build verify` and the other commands that evaluate the configuration's properties report this as an error, or as a warning for a definition that no property uses.",
     ),
     code(
         "internal-error",
@@ -332,7 +332,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "renamed-name",
-        "A formula uses the name of a label, local variable, procedure or process that the translation renames, so the formula may hold without saying anything about it. Each process declaration has its own copy of its archetype, and a procedure is copied for each combination of `ref` arguments. As with `pcal.trans`, only one copy keeps a name such as `critical`, and the others get names such as `critical_`. Declare the instances of an archetype as one set of processes, give unrelated declarations distinct names, or use the new name in the same definition.",
+        "A formula uses the name of a label, local variable, procedure or process that the translation renames, so the formula may hold without saying anything about it. Each process declaration has its own copy of its archetype, and a procedure is copied for each combination of `ref` arguments. As with `pcal.trans`, only one copy keeps a name such as `critical`, and the others get names such as `critical_`. Declare the instances of an archetype as one set of processes, give unrelated declarations distinct names, or use the new name in the same definition. This is an error in a statement and in a formula that the configuration reaches, for every command that checks the model except `as-tlc`. Anywhere else it is a warning.",
     ),
     code(
         "request-index",

@@ -2,8 +2,8 @@
 
 use super::Compilation;
 use crate::back::pluscal;
-use crate::base::diagnostic::{Diagnostic, Diagnostics};
-use crate::front::check::{unchecked_initial_values, warn_renamed_in_model};
+use crate::base::diagnostic::{Diagnostic, Diagnostics, Severity};
+use crate::front::check::{check_renamed_in_model, unchecked_initial_values};
 use crate::ir::translated::TranslatedItem;
 
 impl Compilation {
@@ -77,17 +77,34 @@ impl Compilation {
         Some(rust)
     }
 
+    /// Reports the checked formulas and the statements that use the written name of a renamed item.
+    pub(super) fn refuse_renamings(&self, out: &mut Diagnostics) {
+        if let Some(((file, modules), configuration)) = self.files().zip(self.configuration()) {
+            let items = self.check_renamings();
+            check_renamed_in_model(
+                &self.sources,
+                file,
+                modules,
+                configuration,
+                items,
+                Severity::Error,
+                out,
+            );
+        }
+    }
+
     /// Warns of the formulas that use the written name of a renamed item. Returns all items of the translation.
     pub(super) fn check_renamings(&self) -> &[TranslatedItem] {
         let find = |out: &mut Diagnostics| {
             let (file, modules) = self.files()?;
             let items = pluscal::items(&self.sources, file, modules, self.normal()?)?;
-            warn_renamed_in_model(
+            check_renamed_in_model(
                 &self.sources,
                 file,
                 modules,
                 self.configuration()?,
                 &items,
+                Severity::Warning,
                 out,
             );
             Some(items)

@@ -42,15 +42,15 @@ pub(crate) use call_in_one_step::{check_calls, is_same_call_index};
 pub(crate) use computed_inbox::warn_computed_inboxes;
 pub(crate) use early_exit::check_early_exits;
 pub(crate) use history_variable::check_history;
-pub(crate) use impossible_label::{warn_impossible_labels, warn_renamed_labels};
+pub(crate) use impossible_label::{check_impossible_labels, refuse_renamed_labels};
 pub(crate) use link_across_crash::{warn_exceeded_capacities, warn_restarted_links};
 pub(crate) use monotonicity::warn_non_monotonic_uses;
 pub(crate) use old_value::warn_old_values;
 pub(crate) use open_set::check_open_sets;
 pub(crate) use override_reach::refuse_unapplied_overrides;
-pub(crate) use renamed_name::warn_renamed_in_model;
+pub(crate) use renamed_name::check_renamed_in_model;
 #[cfg(feature = "interpret")]
-pub(super) use renamed_name::warn_renamed_in_spec;
+pub(super) use renamed_name::check_renamed_in_spec;
 pub(crate) use request_index::check_request_indices;
 pub(crate) use requests::check_requests;
 pub(crate) use split_variable::warn_split_variables;

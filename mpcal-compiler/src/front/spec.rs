@@ -21,9 +21,9 @@ pub(crate) mod symbolic;
 
 use mpcal_eval::spec::{Dialect, Spec};
 
-use crate::base::diagnostic::Diagnostics;
+use crate::base::diagnostic::{Diagnostics, Severity};
 use crate::base::source::{Sources, Span};
-use crate::front::check::warn_renamed_in_spec;
+use crate::front::check::check_renamed_in_spec;
 use crate::front::community;
 use crate::front::configuration::Configuration;
 use crate::front::modules::{Input, Native, Resolver, Rules};
@@ -85,13 +85,20 @@ pub(crate) fn resolve(
         community::compare_copies(&mut spec, sources);
     }
     sections::check_behaviour(&spec, configuration, start, follow_tlc, out);
+
+    let severity = if follow_tlc {
+        Severity::Warning
+    } else {
+        Severity::Error
+    };
     for (module, file) in &files.by_name {
-        warn_renamed_in_spec(
+        check_renamed_in_spec(
             &mut program,
             sources,
             configuration,
             *module,
             &file.items,
+            severity,
             out,
         );
     }

@@ -1,18 +1,20 @@
-//! The lint `impossible-label`: a property or a mapping clause compares `pc` with a string that is not a label.
+//! The check `impossible-label`: a property or a mapping clause compares `pc` with a string that is not a label.
 
 use std::collections::BTreeSet;
 
-use crate::base::diagnostic::{Diagnostic, Diagnostics};
+use crate::base::diagnostic::{Diagnostic, Diagnostics, Severity};
 use crate::base::operators::Op;
 use crate::base::source::Sources;
+use crate::ir::resolved::dependencies::referenced_operators;
 use crate::ir::resolved::{Expr, ExprKind, Model, Observation, VariableId};
 use crate::ir::translated::{Labels, TranslatedNames};
 use crate::syntax::tokens_of;
 
-/// Warns about each string that is compared with `pc` but is not a label of the translation.
+/// Reports each string that is compared with `pc` but is not a label of the translation. That is an error if a checked
+/// formula reaches the comparison, and otherwise a warning.
 ///
-/// Properties use the names of the translation, so this lint must run after the properties are resolved.
-pub(crate) fn warn_impossible_labels(
+/// Properties use the names of the translation, so this check must run after the properties are resolved.
+pub(crate) fn check_impossible_labels(
     model: &Model,
     names: &TranslatedNames,
     out: &mut Diagnostics,
@@ -33,7 +35,7 @@ pub(crate) fn warn_impossible_labels(
         .map(|(_, translated)| &**translated)
         .chain(["Done", "Error"])
         .collect();
-    let mut check = |e: &Expr| {
+    let mut check = |e: &Expr, severity: Severity| {
         for string in compared_with(pc, e)
             .into_iter()
             .flat_map(|other| strings(model, other))
@@ -44,38 +46,50 @@ pub(crate) fn warn_impossible_labels(
             if possible.contains(&**text) {
                 continue;
             }
-            let warning = Diagnostic::warning(
-                "impossible-label",
-                string.span,
-                format!("`pc` is never \"{text}\""),
-            );
+            let message = format!("`pc` is never \"{text}\"");
+            let found = Diagnostic {
+                severity,
+                ..Diagnostic::error("impossible-label", string.span, message)
+            };
             let renamed = names
                 .all_labels()
                 .filter(|(label, _)| *label == text)
                 .map(|(_, translated)| &**translated)
                 .min();
             out.push(match renamed {
-                Some(name) => warning
+                Some(name) => found
                     .because(format!(
                         "the translation calls this label `{name}`, because its own name is taken"
                     ))
                     .help("give the label another name"),
-                None => warning
+                None => found
                     .because("there is no such label")
                     .suggest(text, possible.iter().copied()),
             });
         }
-        false
     };
-    let bodies = model.operators.iter().map(|operator| &operator.body);
-    bodies
-        .chain(questions.exprs_mut().into_iter().map(|e| &*e))
-        .for_each(|e| _ = e.any(&mut check));
+
+    let mut reached = BTreeSet::new();
+    let mut pending: Vec<&Expr> = questions.exprs_mut().into_iter().map(|e| &*e).collect();
+    while let Some(formula) = pending.pop() {
+        formula.each(&mut |e| check(e, Severity::Error));
+        for id in referenced_operators(formula) {
+            if reached.insert(id.index()) {
+                pending.push(&model.operators[id.index()].body);
+            }
+        }
+    }
+
+    for (index, operator) in model.operators.iter().enumerate() {
+        if !reached.contains(&index) {
+            operator.body.each(&mut |e| check(e, Severity::Warning));
+        }
+    }
 }
 
-/// Warns of each mapping clause that mentions `pc` and a label that the translations rename. `labels` has the
+/// Reports each mapping clause that mentions `pc` and a label that the translations rename. `labels` has the
 /// translated labels of each process declaration.
-pub(crate) fn warn_renamed_labels(
+pub(crate) fn refuse_renamed_labels(
     sources: &Sources,
     model: &Model,
     labels: &[Labels],
@@ -116,7 +130,7 @@ pub(crate) fn warn_renamed_labels(
         for (literal, process, name) in &renamed {
             let Some(token) = find(literal) else { continue };
             out.push(
-                Diagnostic::warning(
+                Diagnostic::error(
                     "impossible-label",
                     token.span,
                     format!("`pc` of `{process}` is never {literal}"),

@@ -3,13 +3,14 @@
 //! Two instances of an archetype have the same labels and variables, and only the last keeps their names. A formula with
 //! such a name is still valid, but says nothing about the other instance. The names cannot change, because they are
 //! those of `pcal.trans`. The lint reads core terms, and so serves both a model and a specification with its translation.
+//! It is an error in a formula on which a verdict depends.
 
 mod flow;
 
 use std::collections::HashSet;
 
 use self::flow::Flow;
-use crate::base::diagnostic::{Diagnostic, Diagnostics};
+use crate::base::diagnostic::{Diagnostic, Diagnostics, Severity};
 use crate::base::operators::Op;
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
@@ -22,13 +23,15 @@ use crate::syntax::ast::{self, Initial, StmtKind};
 use crate::syntax::region::{TLA, find_region};
 use crate::syntax::{File, has_plain_algorithm, label};
 
-/// Checks the definitions of a model's module, and the statements of its block.
-pub(crate) fn warn_renamed_in_model(
+/// Checks the statements of a model's block, and the formulas that its configuration reaches. Warnings also cover the
+/// module's other definitions, which another configuration may check.
+pub(crate) fn check_renamed_in_model(
     sources: &Sources,
     File { module, block }: &File,
     modules: &[ast::Module],
     configuration: &Configuration,
     items: &[TranslatedItem],
+    severity: Severity,
     out: &mut Diagnostics,
 ) {
     if !items.iter().any(TranslatedItem::is_renamed) {
@@ -63,25 +66,27 @@ pub(crate) fn warn_renamed_in_model(
 
     // With procedures, only the translation can run a step that reads `pc`.
     let mut program = resolver.program;
+    let mut found = Diagnostics::default();
     if block.procedures.is_empty() {
-        check_steps(&program, sources, &formulas, items, out);
+        check_steps(&program, sources, &formulas, items, &mut found);
     }
 
     for (id, entity) in (0..).map(OperatorId).zip(&program.entities) {
-        if entity.module == root && entity.syntax.is_some() && !program.is_statement(id) {
+        let is_definition =
+            entity.module == root && entity.syntax.is_some() && !program.is_statement(id);
+        if is_definition && severity == Severity::Warning {
             formulas.push(use_of(id, entity.span));
         }
     }
 
-    check(
-        &mut program,
+    let scope = Scope {
         sources,
         configuration,
-        formulas,
         items,
-        &is_free,
-        out,
-    );
+        severity,
+    };
+    check(&mut program, &scope, formulas, &is_free, &mut found);
+    out.append_as(&found, severity);
 }
 
 fn is_free(program: &Program<'_>, entity: EntityId) -> bool {
@@ -135,12 +140,13 @@ fn check_steps(
 
 /// Checks the configured formulas of a specification, in which the module `model` has a translation with `items`.
 #[cfg(feature = "interpret")]
-pub(in crate::front) fn warn_renamed_in_spec(
+pub(in crate::front) fn check_renamed_in_spec(
     program: &mut Program<'_>,
     sources: &Sources,
     configuration: &Configuration,
     model: Symbol,
     items: &[TranslatedItem],
+    severity: Severity,
     out: &mut Diagnostics,
 ) {
     if !items.iter().any(TranslatedItem::is_renamed) {
@@ -155,27 +161,41 @@ pub(in crate::front) fn warn_renamed_in_spec(
         let entity = program.entity(id);
         Some(entity.module) == model && names.contains(&*entity.name)
     };
-    check(
-        program,
+    let mut found = Diagnostics::default();
+    let scope = Scope {
         sources,
         configuration,
-        Vec::new(),
         items,
-        &is_translated,
-        out,
-    );
+        severity,
+    };
+    check(program, &scope, Vec::new(), &is_translated, &mut found);
+    out.append_as(&found, severity);
+}
+
+/// The inputs of [`check`] that are the same for a model and a specification.
+#[derive(Clone, Copy)]
+struct Scope<'s> {
+    sources: &'s Sources,
+    configuration: &'s Configuration,
+    items: &'s [TranslatedItem],
+    /// The severity that the caller gives to the findings.
+    severity: Severity,
 }
 
 /// Checks everything that `formulas` and the configuration reach.
 fn check(
     program: &mut Program<'_>,
-    sources: &Sources,
-    configuration: &Configuration,
+    scope: &Scope<'_>,
     mut formulas: Vec<Expr>,
-    items: &[TranslatedItem],
     is_translated: &dyn Fn(&Program<'_>, EntityId) -> bool,
     out: &mut Diagnostics,
 ) {
+    let Scope {
+        sources,
+        configuration,
+        items,
+        severity,
+    } = *scope;
     let replacements: Vec<_> = overrides::find(program, configuration, &|_| false)
         .into_iter()
         .filter_map(|found| {
@@ -185,9 +205,20 @@ fn check(
             ))
         })
         .collect();
+
+    // A specification may be fair to only one copy of a procedure, which assumes less and is therefore no error.
+    let mut specifications = Vec::new();
+    let mut without_procedures = items.to_vec();
+    without_procedures.retain(|item| item.kind != ItemKind::Procedure);
+
     for entry in &configuration.named {
+        let list = if entry.keyword == "SPECIFICATION" && severity == Severity::Error {
+            &mut specifications
+        } else {
+            &mut formulas
+        };
         let entity = program.lookup(program.root, &entry.name);
-        formulas.extend(entity.map(|entity| use_of(entity, entry.span)));
+        list.extend(entity.map(|entity| use_of(entity, entry.span)));
     }
 
     // A root module that instantiates the model declares the model's variables again.
@@ -196,19 +227,24 @@ fn check(
     let is_translated =
         |id| is_translated(program, id) || program.is_variable(id) && declarations.contains(&id);
 
-    let lint = Lint {
-        sources,
-        items,
-        flow: Flow::new(program, &formulas, &replacements, &is_translated),
-    };
     let is_generated = other_translations(sources);
-    for body in &lint.flow.bodies {
-        let mut uses = Uses::default();
-        lint.collect(body, false, &mut uses);
-        uses.names.retain(|used| !is_generated(used.span));
-        uses.strings.retain(|used| !is_generated(used.span));
-        lint.check_names(&uses.names, out);
-        lint.check_strings(&uses.strings, out);
+    for (formulas, items) in [
+        (&formulas, items),
+        (&specifications, &without_procedures[..]),
+    ] {
+        let lint = Lint {
+            sources,
+            items,
+            flow: Flow::new(program, formulas, &replacements, &is_translated),
+        };
+        for body in &lint.flow.bodies {
+            let mut uses = Uses::default();
+            lint.collect(body, false, &mut uses);
+            uses.names.retain(|used| !is_generated(used.span));
+            uses.strings.retain(|used| !is_generated(used.span));
+            lint.check_names(&uses.names, out);
+            lint.check_strings(&uses.strings, out);
+        }
     }
 }
 
