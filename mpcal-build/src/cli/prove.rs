@@ -99,6 +99,9 @@ impl Prove {
         files::add_outputs(&[&self.html], format)?;
         limits::handle_interrupts().map_err(|error| report::error(format, None, &error, None))?;
 
+        let mut config = config.clone();
+        let config = &*config.deny(route::STALE_TRANSLATION);
+
         let unreadable = |error| report::file_error(format, &error);
         let source = config.source(&self.file).map_err(unreadable)?;
         let configuration = config.configuration_of(&self.file).map_err(unreadable)?;

@@ -14,6 +14,9 @@ use mpcal_compiler::{
 use super::{Exit, MessageFormat, report};
 use crate::Config;
 
+/// The warning that a command with a verdict denies, because the verdict would not be about the algorithm that runs.
+pub(super) const STALE_TRANSLATION: &str = "stale-translation";
+
 /// The terms in which reports describe a behaviour.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Presentation {

@@ -2,6 +2,7 @@
 
 mod configured;
 mod departures;
+mod evidence;
 mod idle;
 mod refinement;
 

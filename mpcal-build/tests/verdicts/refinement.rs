@@ -131,9 +131,9 @@ fn a_stale_translation_of_the_original_is_reported() {
         let text = fs::read_to_string(&path).unwrap();
         fs::write(path, text.replacen("await total = self - 1; ", "", 1)).unwrap();
 
-        let text = project.expect("verify Root.tla", 1, "see the 1 warning");
+        let text = project.expect("verify Root.tla", 1, "translate it again");
         assert_eq!(
-            text.matches("warning[stale-translation]").count(),
+            text.matches("error[stale-translation]").count(),
             1,
             "{text}"
         );

@@ -380,7 +380,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "stale-translation",
-        "The TLA+ between `BEGIN TRANSLATION` and `END TRANSLATION` is not the translation of the file's PlusCal algorithm: one of the two was edited after the last translation. A model checker reads the TLA+, whereas Rust is generated from the algorithm, so the two would behave differently. Translate the algorithm again with `mpcal-build tla FILE` or `pcal.trans`. Changes of layout and comments do not make a translation stale.",
+        "The TLA+ between `BEGIN TRANSLATION` and `END TRANSLATION` is not the translation of the file's PlusCal algorithm: one of the two was edited after the last translation. A model checker reads the TLA+, whereas Rust is generated from the algorithm, so the two would behave differently. `verify` and `prove` therefore fail, and the other commands warn. Translate the algorithm again with `mpcal-build tla FILE` or `pcal.trans`. Changes of layout and comments do not make a translation stale.",
     ),
     code(
         "standard-mapping",

@@ -28,8 +28,6 @@ pub(super) struct Findings {
     /// The findings of `--reduce`.
     pub(super) reductions: Option<Reductions>,
     pub(super) warnings: Vec<Diagnostic>,
-    /// The compiler's warnings that cast doubt on the verdict. They were printed before the search.
-    pub(super) shown_warnings: Vec<Diagnostic>,
     /// `true` if the reported steps belong to no process.
     pub(super) is_plain: bool,
     /// The reason why the violated invariant is false in the last state of the counterexample.
@@ -74,7 +72,6 @@ impl Findings {
             cluster: None,
             reductions: None,
             warnings: Vec::new(),
-            shown_warnings: Vec::new(),
             is_plain: false,
             explanation: None,
             note: None,
@@ -168,7 +165,7 @@ impl Findings {
             ),
             (None, None) => format!("{}\n", self.report),
         };
-        let caveat = caveat(self.shown_warnings.len() + self.warnings.len());
+        let caveat = caveat(self.warnings.len());
         report
             + &diagnosis::growth_text(&self.growing)
             + &self
@@ -207,9 +204,8 @@ impl Findings {
             json["cluster"] = cluster.clone();
         }
         json["warnings"] = self
-            .shown_warnings
+            .warnings
             .iter()
-            .chain(&self.warnings)
             .map(|d| report::as_json(sources, d))
             .collect();
         json

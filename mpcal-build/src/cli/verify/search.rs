@@ -392,13 +392,7 @@ impl<'r> Run<'r> {
                     .findings
                     .retain(|finding| !generated.contains(&finding.excerpt.span));
             }
-            findings.shown_warnings = spec.diagnostics();
-        } else if let Some(model) = &subject.model {
-            findings.shown_warnings = model.diagnostics();
         }
-        findings
-            .shown_warnings
-            .retain(|warning| warning.code == "stale-translation");
 
         if !system.has_behaviour() {
             findings.remark =

@@ -1,0 +1,28 @@
+//! The checks that would pass although `verify` knows that their verdict is unfounded.
+
+use std::fs;
+
+use crate::project::Project;
+
+fn project(body: &str, configuration: &str) -> Project {
+    let module = format!("---- MODULE M ----\nEXTENDS Naturals, TLC\n{body}\n====");
+    Project::new(&[("M.tla", &module), ("M.cfg", configuration)])
+}
+
+#[test]
+fn a_stale_translation_fails_the_check() {
+    let body = r"(* --algorithm M { variables stock = 3; { sell: stock := stock - 3; } } *)
+Covered == stock >= 0";
+    let project = project(body, "SPECIFICATION Spec INVARIANT Covered");
+    project.expect("tla M.tla", 0, "");
+    project.expect("verify M.tla", 0, "checked: Covered");
+
+    let text = fs::read_to_string(project.path("M.tla")).unwrap();
+    fs::write(
+        project.path("M.tla"),
+        text.replace(":= stock - 3", ":= stock - 4"),
+    )
+    .unwrap();
+    project.expect("verify M.tla", 1, "error[stale-translation]");
+    project.expect("as-tlc M", 0, "does not match the algorithm");
+}
