@@ -465,7 +465,8 @@ Swaps == Permutations({{a, b}})"
             "CONSTANTS a = a b = b SYMMETRY Swaps INVARIANT Holds",
         );
         for flag in ["", "--reduce"] {
-            let output = project.expect(&format!("verify --threads 1 M.tla {flag}"), 0, "");
+            let code = i32::from(invariant != "TRUE");
+            let output = project.expect(&format!("verify --threads 1 M.tla {flag}"), code, "");
             assert_eq!(
                 output.contains("warning[false-symmetry]"),
                 is_false,

@@ -26,3 +26,30 @@ Covered == stock >= 0";
     project.expect("verify M.tla", 1, "error[stale-translation]");
     project.expect("as-tlc M", 0, "does not match the algorithm");
 }
+
+#[test]
+fn a_refuted_symmetry_is_left_out() {
+    let plain = r"VARIABLE owner
+Spec == owner = {} /\ [][owner = {} /\ \E id \in Ids : owner' = {id}]_owner";
+    let model = r"(* --mpcal M {
+  variables owner = {};
+  process (p = 1) { pick: with (id \in Ids) { owner := {id}; }; }
+} *)";
+    for behaviour in [plain, model] {
+        let body = format!(
+            "CONSTANTS Ids, Guest\n{behaviour}\nSwaps == Permutations(Ids)\nSafe == Guest \\notin owner"
+        );
+        let project = project(
+            &body,
+            "SPECIFICATION Spec CONSTANTS Ids = {x, y} Guest = y SYMMETRY Swaps INVARIANT Safe CHECK_DEADLOCK FALSE",
+        );
+
+        let output = project.expect("verify --threads 1 M.tla", 1, "Safe is violated");
+        assert!(output.contains("warning[false-symmetry]"), "{output}");
+        project.expect(
+            "verify --threads 1 --dump states M.tla",
+            1,
+            "error[false-symmetry]",
+        );
+    }
+}

@@ -148,7 +148,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "false-symmetry",
-        "The configuration's `SYMMETRY` is false. The checker has permuted a reachable state, and the result differs in an invariant, a constraint or its steps. A search explores only one of the two states, so it can miss a violation, and so can TLC. The usual causes are a `CHOOSE` among the symmetric values, and a constant that names one of them. Remove `SYMMETRY`, and pass `--reduce` to `verify`, which uses only the symmetries that it can establish.",
+        "The configuration's `SYMMETRY` is false. The checker has permuted a reachable state, and the result differs in an invariant, a constraint or its steps. A search explores only one of the two states, so it can miss a violation, and so can TLC. `verify` therefore searches again without the symmetry. It fails instead if the search has a checkpoint, a dump or several machines, or has reached a limit. The usual causes are a `CHOOSE` among the symmetric values, and a constant that names one of them. Remove `SYMMETRY`, and pass `--reduce` to `verify`, which uses only the symmetries that it can establish.",
     ),
     code(
         "ghost",

@@ -19,7 +19,10 @@ impl Compilation {
     /// Sets the conditions that the translations add to the model. Results that are already cached do not change, so
     /// call this method first.
     #[must_use]
-    pub fn with_scenario(self, scenario: Scenario) -> Self {
+    pub fn with_scenario(mut self, scenario: Scenario) -> Self {
+        if let Some(parsed) = &mut self.parsed.value {
+            parsed.configuration.omit(&scenario.omitted_sections);
+        }
         Self { scenario, ..self }
     }
 

@@ -278,6 +278,7 @@ impl SpecCompilation {
             )
         });
         if let Some((configuration, start)) = &mut configuration {
+            configuration.omit(&options.scenario.omitted_sections);
             invariants::configure(&options.invariants, configuration, *start);
 
             if let Some(file) = proof.and_then(|proof| sources.add(proof.amendments.clone()?)) {

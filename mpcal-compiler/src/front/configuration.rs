@@ -78,6 +78,12 @@ pub(crate) struct SectionEntry {
 }
 
 impl Configuration {
+    /// Removes the entries that are listed under one of the `keywords`.
+    pub(crate) fn omit(&mut self, keywords: &[&str]) {
+        self.named
+            .retain(|entry| !keywords.contains(&entry.keyword));
+    }
+
     /// Returns `true` if an operator is listed under `PROPERTY`.
     pub(crate) fn has_property(&self) -> bool {
         let is_property =

@@ -39,6 +39,9 @@ pub struct Scenario {
     /// `true` to leave out the step that ends all faults, in the interpreter too, unless the configuration has a
     /// `PROPERTY`. A random walk would take it early.
     pub has_endless_faults: bool,
+    /// The sections of the configuration to leave out, such as a `SYMMETRY` that could falsify the verdict.
+    #[doc(hidden)]
+    pub omitted_sections: Vec<&'static str>,
     /// `true` to leave out all environment steps and their variables.
     pub(crate) omits_environment: bool,
     /// `true` if the TLA+ translation is for our own checker or prover, and must evaluate all that a node does.

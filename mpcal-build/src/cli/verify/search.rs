@@ -7,7 +7,7 @@ use mpcal_check::{
     Error, Excerpt, Failure, Progress, Report, SearchOptions, SetupError, Specification,
     SpecificationOptions, Verdict, ViolationWatch,
 };
-use mpcal_compiler::diagnostic::Diagnostic;
+use mpcal_compiler::diagnostic::{Diagnostic, Severity};
 use mpcal_compiler::{Source, Sources, SpecCompilation};
 use mpcal_eval::spec::NamedTerm;
 
@@ -117,6 +117,29 @@ impl<'r> Run<'r> {
         }
         self.finish();
         self.diagnose(&subject, &system, &mut findings);
+
+        // A false symmetry can only hide a violation.
+        let has_passed = !self.flags.simulate && matches!(findings.report.verdict, Verdict::Holds);
+        if let Some(warning) = has_passed.then(|| system.symmetry_warning()).flatten() {
+            // A checkpoint, a dump, the other processes and a spent limit belong to the first search.
+            let can_repeat = findings.report.is_exhaustive()
+                && options.keep.is_none()
+                && options.dump.is_none()
+                && findings.cluster.is_none();
+            let is_denied = self.config.deny.iter().any(|code| code == warning.code);
+            if is_denied || !can_repeat {
+                let error = Diagnostic {
+                    severity: Severity::Error,
+                    ..warning
+                };
+                report::show(system.sources(), &[error], self.format);
+                return Err(Exit::Failure);
+            }
+
+            report::show(system.sources(), &[warning], self.format);
+            drop(system);
+            return self.check_without_symmetry(linked);
+        }
         self.prepare_files(&subject, &system, &options, &mut findings);
 
         let exit = output::deliver(
@@ -129,6 +152,23 @@ impl<'r> Run<'r> {
         // The process is about to exit, and freeing millions of values would delay that.
         std::mem::forget(system);
         Ok(exit)
+    }
+
+    fn check_without_symmetry(&self, linked: Option<&Linked>) -> Result<Exit, Exit> {
+        report::note(self.format, "searching again without SYMMETRY");
+
+        let mut config = self.config.clone();
+        config.scenario.omitted_sections.push("SYMMETRY");
+        *lock(&self.counts) = Some([0; 3]);
+        let run = Run {
+            flags: self.flags,
+            config: &config,
+            format: self.format,
+            counts: self.counts.clone(),
+            watch: self.watch.clone(),
+            ordered_quantifier: OnceLock::new(),
+        };
+        run.check(linked)
     }
 
     fn route(&self) -> Route<'r> {
@@ -423,14 +463,6 @@ impl<'r> Run<'r> {
             findings
                 .assumptions
                 .extend(assumptions::find(model, &scope));
-        }
-
-        // A false symmetry can only hide a violation.
-        if !flags.simulate && matches!(findings.report.verdict, Verdict::Holds) {
-            let warning = Vec::from_iter(system.symmetry_warning());
-            findings
-                .warnings
-                .extend(report::apply_deny(self.config, warning));
         }
     }
 

@@ -90,11 +90,7 @@ impl Specification {
                 .because("this treats the values differently"),
             None => Diagnostic::warning("false-symmetry", span(declared.term.location), message),
         };
-        Some(
-            warning.help(
-                "the search may have missed states: remove SYMMETRY, and use `--reduce` instead",
-            ),
-        )
+        Some(warning.help("remove SYMMETRY, and use `--reduce` instead"))
     }
 
     fn source(&self) -> ProgramSource<'_> {
