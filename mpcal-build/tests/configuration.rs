@@ -523,19 +523,17 @@ Inv == x = 0 \/ IOExec(<<"touch", "violated">>).exitValue = x
 }
 
 #[test]
-fn liveness_under_symmetry_needs_as_tla_even_if_the_translation_is_checked() {
+fn liveness_is_checked_without_symmetry() {
     let model = "---- MODULE M ----\nEXTENDS TLC\nCONSTANT S\n\
                  (* --mpcal M { variables x \\in S; fair process (p = 1) { a: skip } } *)\n\
                  Sym == Permutations(S)\nLive == <>(x \\in S)\nPost == TRUE\n====";
     let configuration =
         "CONSTANT S = {s, t} SPECIFICATION Spec PROPERTY Live SYMMETRY Sym POSTCONDITION Post";
     let project = Project::new(&[("M.tla", model), ("M.cfg", configuration)]);
-    project.expect("verify M.tla", 1, "pass `--as-tla`");
-    project.expect(
-        "verify --as-tla M.tla",
-        0,
-        "under SYMMETRY can give a wrong verdict",
-    );
+    for command in ["verify M.tla", "verify --as-tla M.tla"] {
+        let output = project.expect(command, 0, "searching without SYMMETRY and VIEW");
+        assert!(output.contains(" 4 distinct"), "{output}");
+    }
 }
 
 #[test]

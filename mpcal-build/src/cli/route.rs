@@ -154,8 +154,25 @@ impl Route<'_> {
             report::note(format, &note);
         }
 
-        let options = options(&spec);
-        self.of_translation(model, spec, options)
+        let mut options = options(&spec);
+        let system = Specification::new(&spec, options.clone());
+        let exhaustive = system.as_ref().ok().filter(|_| !options.is_simulation);
+        let Some(risk) = exhaustive.and_then(|system| liveness_risk(system, &spec)) else {
+            return self.of_translation(model, spec, system);
+        };
+
+        report::note(
+            format,
+            &format!("{risk}; searching without SYMMETRY and VIEW"),
+        );
+        let mut unreduced = config.clone();
+        unreduced.scenario.omitted_sections = vec!["SYMMETRY", "VIEW"];
+        let spec = compile_checkable(&source, configuration.as_ref(), &unreduced);
+
+        // The assumptions and the constants have already had their effects.
+        options.mutes_setup = true;
+        let system = Specification::new(&spec, options);
+        self.of_translation(model, spec, system)
     }
 
     /// Creates the system whose steps come from `code`, the model's generated Rust. The caller prints the diagnostics.
@@ -173,7 +190,7 @@ impl Route<'_> {
         &self,
         model: Option<Compilation>,
         spec: SpecCompilation,
-        options: SpecificationOptions,
+        system: Result<Specification, SetupError>,
     ) -> Result<Loaded, Exit> {
         let refuse = |message: &str, flag: &str| {
             report::error(
@@ -202,7 +219,7 @@ impl Route<'_> {
         }
 
         let model = model.map(Compilation::into_viewable);
-        let system = Specification::new(&spec, options).map(|system| match &model {
+        let system = system.map(|system| match &model {
             Some(model) => system.with_model(model, self.presentation != Presentation::Translation),
             None => system,
         });
@@ -258,7 +275,7 @@ fn describe_limit(limit: &Diagnostic, compilation: &Compilation) -> String {
     format!("{}:{}: {reason}", file.path, file.line(span.start))
 }
 
-/// Returns a warning if `system` has a liveness property whose verdict `SYMMETRY` or `VIEW` can falsify.
+/// Describes the risk if `system` has a liveness property whose verdict `SYMMETRY` or `VIEW` can falsify.
 pub(super) fn liveness_risk(
     system: &Specification,
     compilation: &SpecCompilation,

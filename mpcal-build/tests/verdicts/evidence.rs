@@ -53,3 +53,23 @@ Spec == owner = {} /\ [][owner = {} /\ \E id \in Ids : owner' = {id}]_owner";
         );
     }
 }
+
+#[test]
+fn a_view_cannot_hide_a_violation_of_liveness() {
+    // The view merges the state in which the counter is stuck with the initial one.
+    let body = r"VARIABLE n
+Next == (n = 0 /\ n' \in {1, 2}) \/ (n = 1 /\ n' = 1)
+Spec == n = 0 /\ [][Next]_n /\ WF_n(Next)
+Parity == n % 2
+Odd == <>(n = 1)";
+    let project = project(
+        body,
+        "SPECIFICATION Spec PROPERTY Odd VIEW Parity CHECK_DEADLOCK FALSE",
+    );
+
+    let output = project.expect("verify M.tla", 1, "Odd is violated");
+    assert!(output.contains("without SYMMETRY and VIEW"), "{output}");
+
+    let (_, output) = project.run("as-tlc M");
+    assert!(output.contains(" 2 distinct states"), "{output}");
+}

@@ -143,8 +143,7 @@ impl Interpreted {
 
         let system =
             Self::of(program, compilation, None, true).map_err(SetupError::Configuration)?;
-        // Liveness under `SYMMETRY` or `VIEW` can have a wrong verdict, so the user must ask for that.
-        match system.constrained_liveness() {
+        match system.unsound_liveness() {
             Some(reason) => Err(SetupError::Unsupported(reason)),
             None => system
                 .finish(compilation)

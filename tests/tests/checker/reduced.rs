@@ -176,15 +176,14 @@ fn reductions_match_tlc() {
 }
 
 #[test]
-fn liveness_under_symmetry_is_rejected() {
+fn liveness_is_checked_without_symmetry() {
     let directory = tempfile::tempdir().expect("a directory can be made");
     fs::write(directory.path().join("reduced.tla"), MODEL).expect("the file can be written");
     let config = format!("{HEAD}CONSTANT Server = {{s1, s2}}\nSYMMETRY Servers\nPROPERTY Served\n");
     fs::write(directory.path().join("reduced.cfg"), config).expect("the file can be written");
     let output = mpcal_build("verify reduced.tla").run_in(directory.path());
     assert!(
-        !output.status.success()
-            && text(&output).contains("Served cannot be checked under SYMMETRY"),
+        text(&output).contains("searching without SYMMETRY and VIEW"),
         "{}",
         text(&output)
     );

@@ -20,7 +20,7 @@ use crate::Config;
 use crate::cli::compiled::Linked;
 use crate::cli::host::ProcessHost;
 use crate::cli::page::{self, Model};
-use crate::cli::route::{self, Route, Subject};
+use crate::cli::route::{Route, Subject};
 use crate::cli::{Exit, MessageFormat, files, graph, limits, replay, report};
 
 /// The time after `--max-time` at which the process exits even if the search has not returned.
@@ -317,24 +317,6 @@ impl<'r> Run<'r> {
                 message,
                 Some("use `--coverage`"),
             ));
-        }
-
-        let risk = subject
-            .spec
-            .as_ref()
-            .and_then(|spec| route::liveness_risk(&system, spec));
-        if let Some(risk) = risk.filter(|_| !flags.simulate) {
-            if !flags.as_tla
-                && subject
-                    .spec
-                    .as_ref()
-                    .is_some_and(SpecCompilation::has_mpcal_block)
-            {
-                return Err(
-                    self.model_error(&format!("{risk}; pass `--as-tla` to check it anyway"))
-                );
-            }
-            report::note(self.format, &risk);
         }
 
         if system.guides_walks() {

@@ -159,7 +159,7 @@ impl Interpreted {
     }
 
     /// Returns the reason why a liveness property cannot be checked, if the configuration also has a constraint.
-    pub(super) fn constrained_liveness(&self) -> Option<String> {
+    fn constrained_liveness(&self) -> Option<String> {
         let spec = self.specification().spec();
         let constraints = [
             (&spec.constraints, "a CONSTRAINT"),
@@ -181,11 +181,15 @@ impl Interpreted {
 
     /// Completes a public constructor.
     pub(super) fn finish(self, compilation: &Compilation) -> Result<Self, String> {
-        Ok(self.without_unsound_liveness()?.with_scenario(compilation))
+        match self.unsound_liveness() {
+            Some(reason) => Err(format!("error: {reason}")),
+            None => Ok(self.with_scenario(compilation)),
+        }
     }
 
-    /// Fails if the system has a liveness property, and a constraint, a view or a symmetry.
-    fn without_unsound_liveness(self) -> Result<Self, String> {
+    /// Returns the reason why a liveness property cannot be checked, if the configuration also has a constraint, a view
+    /// or a symmetry.
+    pub(super) fn unsound_liveness(&self) -> Option<String> {
         let reduced = if self.specification().spec().view.is_some() {
             self.liveness_under(
                 "a VIEW",
@@ -196,9 +200,7 @@ impl Interpreted {
             self.liveness_under("SYMMETRY", why)
                 .filter(|_| self.specification().program().identifies_states())
         };
-        self.constrained_liveness()
-            .or(reduced)
-            .map_or(Ok(self), |reason| Err(format!("error: {reason}")))
+        self.constrained_liveness().or(reduced)
     }
 }
 
