@@ -234,6 +234,24 @@ fn checks<'s>(
     Ok(checks)
 }
 
+/// Implements [`Program::check_assumptions`].
+fn assumptions<'s>(
+    compiler: &mut Compiler<'s>,
+    spec: &'s Spec,
+) -> Result<(), (usize, Option<Error>)> {
+    for (index, NamedTerm { term, .. }) in spec.assumptions.iter().enumerate() {
+        let code = compiler.expression(Scoped::closed(term));
+        let holds = compiler.machine.enter(|m| {
+            code.truth(m)
+                .map_err(|failed| m.locate(failed, term.location))
+        });
+        if !holds.map_err(|error| (index, Some(error)))? {
+            return Err((index, None));
+        }
+    }
+    Ok(())
+}
+
 /// Returns a property that TLC refuses because no liveness formula is left once the constant parts are evaluated.
 fn tautology<'s>(spec: &'s Spec, checks: &Checks) -> Option<&'s NamedTerm> {
     let (name, _) = checks
@@ -273,16 +291,10 @@ impl Program {
                 .iter()
                 .for_each(|NamedTerm { name, term }| compiler.probe_implications(name, term));
         }
-        for NamedTerm { term, .. } in &spec.assumptions {
-            let code = compiler.expression(Scoped::closed(term));
-            let holds = compiler.machine.enter(|m| {
-                code.truth(m)
-                    .map_err(|failed| m.locate(failed, term.location))
-            });
-            if !holds.map_err(SetupError::Assumption)? {
-                return Err(SetupError::FalseAssumption(term.location));
-            }
-        }
+        assumptions(&mut compiler, spec).map_err(|(index, error)| match error {
+            Some(error) => SetupError::Assumption(error),
+            None => SetupError::FalseAssumption(spec.assumptions[index].term.location),
+        })?;
 
         for NamedTerm { name, term } in spec
             .properties
@@ -308,6 +320,16 @@ impl Program {
             )));
         }
         Ok(program)
+    }
+
+    /// Evaluates only the assumptions of `spec`, in order. This needs the stack of [`new`](Self::new).
+    ///
+    /// # Errors
+    /// Returns the index of the first assumption that does not hold, with its error unless it is false.
+    #[doc(hidden)]
+    pub fn check_assumptions(spec: &Spec, options: Options) -> Result<(), (usize, Option<Error>)> {
+        let mut compiler = Compiler::new(spec, Machine::new(spec, spec.dialect, options));
+        assumptions(&mut compiler, spec)
     }
 
     /// Compiles the properties of `spec` for the steps of `processes`. With an `encoding`, state vectors are those of the

@@ -56,8 +56,6 @@ pub(super) struct Subject {
     pub(super) spec: Option<SpecCompilation>,
     /// The invariants and properties that are checked.
     pub(super) property_names: Vec<String>,
-    /// The positions of the assumptions that cannot be evaluated.
-    pub(super) skipped_assumptions: Vec<String>,
 }
 
 impl Subject {
@@ -238,7 +236,6 @@ impl Route<'_> {
             model,
             spec: Some(spec),
             property_names: names.map(str::to_owned).collect(),
-            skipped_assumptions: Vec::new(),
         };
         Ok((subject, system))
     }
@@ -255,7 +252,6 @@ fn of_archetypes(model: Option<Compilation>, system: Result<Interpreted, SetupEr
             .into_iter()
             .map(str::to_owned)
             .collect();
-        subject.skipped_assumptions = system.skipped_assumptions().to_vec();
         system
             .find_vacuity()
             .into_specification()

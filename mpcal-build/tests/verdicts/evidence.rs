@@ -73,3 +73,14 @@ Odd == <>(n = 1)";
     let (_, output) = project.run("as-tlc M");
     assert!(output.contains(" 2 distinct states"), "{output}");
 }
+
+#[test]
+fn an_assumption_without_a_value_fails_the_check() {
+    let body = r"ASSUME \A size : size < 10
+(* --mpcal M { process (p = 1) { a: skip; } } *)";
+    project(body, "SPECIFICATION Spec").expect(
+        "verify M.tla",
+        1,
+        "M.tla:3: this assumption cannot be evaluated",
+    );
+}

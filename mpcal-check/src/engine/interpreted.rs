@@ -80,8 +80,8 @@ pub struct Interpreted {
     /// `true` if the caller has asked for [`warnings`](Self::warnings).
     warns: bool,
     property_names: Vec<String>,
-    /// The source locations of the assumptions that could not be evaluated.
-    skipped: Vec<String>,
+    /// The error of an assumption without a value, which fails a search but not a simulation.
+    assumption_error: Option<String>,
     /// `true` if the model is checked with node crashes.
     pub(crate) has_node_crashes: bool,
     /// The variant of a model with opaque types that simulations use, or the reason why it cannot be built.
@@ -220,17 +220,12 @@ impl Interpreted {
         self.property_names.iter().map(String::as_str).collect()
     }
 
-    /// Returns the file and line of each assumption that could not be evaluated.
-    #[must_use]
-    pub fn skipped_assumptions(&self) -> &[String] {
-        &self.skipped
-    }
-
     /// Model-checks this system with [`check`](crate::check), using the liveness properties from its configuration.
     ///
     /// # Errors
     ///
-    /// Fails in the same cases as [`check`](crate::check), and if the [crashes](Self#crashes) cannot be checked.
+    /// Fails in the same cases as [`check`](crate::check), if an assumption cannot be evaluated, and if the
+    /// [crashes](Self#crashes) cannot be checked.
     pub fn check(
         &self,
         search: &SearchOptions,
@@ -285,9 +280,12 @@ impl Interpreted {
     ///
     /// # Errors
     ///
-    /// Fails if the [crashes](Self#crashes) cannot be checked.
+    /// Fails if an assumption cannot be evaluated, or if the [crashes](Self#crashes) cannot be checked.
     #[doc(hidden)]
     pub fn into_specification(self) -> Result<Specification, String> {
+        if let Some(message) = self.assumption_error {
+            return Err(message);
+        }
         match self.translation {
             Some(translation) => translation.map(|system| *system),
             None => Ok(self

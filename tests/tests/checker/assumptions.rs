@@ -90,28 +90,20 @@ fn an_invariant_can_share_a_use_of_the_translation_with_an_assumption() {
 }
 
 #[test]
-fn an_assumption_without_a_value_hides_no_false_one() {
-    let base = "ASSUME Head(<<>>) = 2\nTHEOREM IsLarge == N > 7 ASSUME IsLarge";
-    let (code, output) = mpcal(&extending(base, "", "CONSTANT N = 1"), "verify");
-    assert!(code == Some(1) && output.contains("Base.tla:4"), "{output}");
-}
-
-#[test]
-fn an_assumption_that_is_not_evaluated_is_named() {
-    let directory = extending(
-        "ASSUME Head(<<>>) = 2",
-        "ASSUME \\A n : n = n",
-        "CONSTANT N = 1",
-    );
-    let (_, output) = mpcal(&directory, "verify");
-    assert!(
-        output.contains("not checked: the ASSUME at m.tla:6, the ASSUME at Base.tla:3"),
-        "{output}"
-    );
-
-    let (_, output) = mpcal(&directory, "verify --message-format json");
-    assert!(
-        output.contains("\"not_checked\":[\"the ASSUME at m.tla:6\""),
-        "{output}"
-    );
+fn an_assumption_without_a_value_is_an_error() {
+    for (base, units, location) in [
+        ("ASSUME Head(<<>>) = 2", "", "Base.tla:3"),
+        ("", "ASSUME \\A n : n = n", "m.tla:6"),
+        (
+            "THEOREM IsSmall == N < 7 ASSUME IsSmall\nASSUME Head(<<>>) = 2",
+            "",
+            "Base.tla:4",
+        ),
+    ] {
+        let directory = extending(base, units, "CONSTANT N = 1");
+        for command in ["verify", "verify --as-tla"] {
+            let (code, output) = mpcal(&directory, command);
+            assert!(code == Some(1) && output.contains(location), "{output}");
+        }
+    }
 }

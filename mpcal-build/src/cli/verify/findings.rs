@@ -19,7 +19,7 @@ pub(super) struct Findings {
     pub(super) report: Report,
     /// The names of the invariants and properties that were evaluated.
     pub(super) checked: Vec<String>,
-    /// The properties and assumptions that were not evaluated.
+    /// The properties that were not evaluated.
     pub(super) not_checked: Vec<String>,
     /// The remark that tells the user if the run had no invariant or property to check.
     pub(super) remark: Option<&'static str>,

@@ -395,11 +395,6 @@ impl<'r> Run<'r> {
         findings.add_growth(system.growing_variables());
         findings.warnings = report::apply_deny(self.config, system.warnings());
 
-        let skipped = subject.skipped_assumptions.iter();
-        findings
-            .not_checked
-            .extend(skipped.map(|location| format!("the ASSUME at {location}")));
-
         // A checkpoint and the other processes of a cluster do not report their idle states or blocked writes.
         let has_all_steps = !flags.resume && findings.cluster.is_none();
         let has_idled = system.has_idled() || !has_all_steps && system.may_idle();

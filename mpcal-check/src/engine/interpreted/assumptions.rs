@@ -2,31 +2,32 @@
 
 use mpcal_compiler::eval::{Fault, Program};
 use mpcal_compiler::{Compilation, Sources, Span, with_stack};
+use mpcal_eval::Options;
 use mpcal_eval::spec::{NamedTerm, Spec};
-use mpcal_eval::{Options, SetupError};
 
 use crate::engine::context::view::written_span;
 use crate::engine::context::{describe_fault, file_and_line};
 use crate::engine::excerpt::span;
 
-/// Checks the assumptions of `program`, and returns the file and line of each one that cannot be evaluated.
-pub(super) fn check(program: &Program, compilation: &Compilation) -> Result<Vec<String>, String> {
+/// Checks the assumptions of `program`. Fails if one is false, and returns the error of one that has no value.
+pub(super) fn check(
+    program: &Program,
+    compilation: &Compilation,
+) -> Result<Option<String>, String> {
     let sources = compilation.sources();
     let skipped = interpret(program, sources)?;
     if skipped.is_empty() {
-        return Ok(Vec::new());
+        return Ok(None);
     }
 
-    let values = with_stack(|| evaluate_in_translation(&skipped, compilation));
-    let mut unchecked = Vec::new();
-    for (at, value) in skipped.into_iter().zip(values) {
-        match value {
-            Some(true) => {}
-            Some(false) => return Err(report(sources, &program.false_assumption(at))),
-            None => unchecked.push(file_and_line(sources, at)),
-        }
+    match with_stack(|| evaluate_in_translation(&skipped, compilation)) {
+        Ok(()) => Ok(None),
+        Err(Failure::False(at)) => Err(report(sources, &program.false_assumption(at))),
+        Err(Failure::NoValue(at, reason)) => Ok(Some(format!(
+            "error: {}: this assumption cannot be evaluated: {reason}",
+            file_and_line(sources, at)
+        ))),
     }
-    Ok(unchecked)
 }
 
 /// Checks the assumptions that the interpreter supports, and returns the spans of the others.
@@ -36,12 +37,37 @@ pub(super) fn interpret(program: &Program, sources: &Sources) -> Result<Vec<Span
         .map_err(|fault| report(sources, &fault))
 }
 
-/// Returns the value of each of the `assumptions` in the translation, or `None` for one that has none there.
-fn evaluate_in_translation(assumptions: &[Span], compilation: &Compilation) -> Vec<Option<bool>> {
+/// An assumption that does not hold, with its span in the model.
+enum Failure {
+    False(Span),
+    NoValue(Span, String),
+}
+
+/// Evaluates the `assumptions`, of which there is at least one, in the translation. Stops at the first failure.
+fn evaluate_in_translation(assumptions: &[Span], compilation: &Compilation) -> Result<(), Failure> {
     let translation = compilation.spec_compilation();
     let Some(whole) = translation.spec() else {
-        return vec![None; assumptions.len()];
+        let reason = format!(
+            "it needs the model's TLA+ translation, which has errors\n{}",
+            translation.report(false)
+        );
+        return Err(Failure::NoValue(assumptions[0], reason));
     };
+
+    let written = |copy: &NamedTerm| {
+        written_span(
+            span(copy.term.location),
+            translation.sources(),
+            compilation.sources(),
+        )
+    };
+    let mut copies: Vec<_> = whole
+        .assumptions
+        .iter()
+        .map(|copy| (written(copy), copy))
+        .collect();
+    copies.sort_by_key(|(written, _)| written.start);
+
     let mut spec = Spec {
         variables: whole.variables.clone(),
         definitions: whole.definitions.clone(),
@@ -50,22 +76,33 @@ fn evaluate_in_translation(assumptions: &[Span], compilation: &Compilation) -> V
         ..Spec::default()
     };
 
-    // Each is evaluated alone, so that an error in one does not hide that the next is false.
-    let evaluate = |at: &Span| {
-        let is_copy = |assumption: &&NamedTerm| {
-            let translated = span(assumption.term.location);
-            let written = written_span(translated, translation.sources(), compilation.sources());
-            at.start < written.end && written.start < at.end
-        };
-        spec.assumptions = whole.assumptions.iter().filter(is_copy).cloned().collect();
-
-        match mpcal_eval::Program::new(&spec, Options::default()) {
-            Ok(_) if !spec.assumptions.is_empty() => Some(true),
-            Err(SetupError::FalseAssumption(_)) => Some(false),
-            Ok(_) | Err(_) => None,
+    // The span in the model of each assumption of `spec`.
+    let mut origins = Vec::new();
+    for &at in assumptions {
+        let first = copies.partition_point(|(written, _)| written.end <= at.start);
+        let overlapping = copies[first..]
+            .iter()
+            .take_while(|(written, _)| written.start < at.end);
+        for (_, copy) in overlapping {
+            spec.assumptions.push((*copy).clone());
+            origins.push(at);
         }
+        if origins.last() != Some(&at) {
+            return Err(Failure::NoValue(
+                at,
+                "the model's TLA+ translation does not contain it".to_owned(),
+            ));
+        }
+    }
+
+    let (index, error) = match mpcal_eval::Program::check_assumptions(&spec, Options::default()) {
+        Ok(()) => return Ok(()),
+        Err(failure) => failure,
     };
-    assumptions.iter().map(evaluate).collect()
+    Err(match error {
+        Some(error) => Failure::NoValue(origins[index], error.message),
+        None => Failure::False(origins[index]),
+    })
 }
 
 fn report(sources: &Sources, fault: &Fault) -> String {

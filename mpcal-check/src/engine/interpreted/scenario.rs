@@ -62,8 +62,12 @@ impl Interpreted {
         self.translation.as_ref()?.as_deref().ok()
     }
 
-    /// Returns the system for a new search, or `Err` if that search needs a translation that the model lacks.
+    /// Returns the system for a new search, or `Err` if an assumption has no value or that search needs a translation
+    /// that the model lacks.
     pub(super) fn searchable(&self) -> Result<&Specification, EvalError> {
+        if let Some(message) = &self.assumption_error {
+            return Err(EvalError(message.clone()));
+        }
         match &self.translation {
             Some(Err(message)) => Err(EvalError(message.clone())),
             Some(Ok(_)) | None => Ok(self.specification()),

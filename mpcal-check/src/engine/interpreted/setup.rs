@@ -36,10 +36,10 @@ impl Interpreted {
             program.with_environment(compilation)?
         };
         let suspects = (warns && code.is_some()).then(|| Suspects::of(&program, compilation));
-        let skipped = assumptions::check(&program, compilation)?;
+        let assumption_error = assumptions::check(&program, compilation)?;
         let (mut system, states) =
             Self::with_initial_states(program, compilation.sources().clone())?;
-        system.skipped = skipped;
+        system.assumption_error = assumption_error;
         if code.is_some() {
             system.check_compilable()?;
         }
@@ -150,7 +150,7 @@ impl Interpreted {
             translation: None,
             warns: false,
             property_names,
-            skipped: Vec::new(),
+            assumption_error: None,
             has_node_crashes: false,
             #[cfg(feature = "runtime")]
             simulated: std::sync::OnceLock::new(),

@@ -59,7 +59,7 @@ impl Program {
             .into_iter()
             .map(|(e, _)| e)
             .collect();
-        // An assumption that is itself unsupported is skipped, and so is an alias.
+        // An assumption that is itself unsupported is evaluated in the translation, and such an alias is skipped.
         roots.extend(
             self.model
                 .assumes
