@@ -11,6 +11,7 @@
 //! 7. `plan` rewrites expressions so that they build and scan less, and `cost` states what remains.
 //!
 //! `environment` adds the environment's steps for the checker and the translations.
+//! `unassigned` adds the checker's assertions that a variable has a value where a node needs one.
 //! `operator_reads` turns the reads of global variables by operators into steps, for `normalize` and `specialize`.
 //! `strictness` finds the lazy names that are always evaluated, for `plan` and the Rust back end.
 //! `blockers` finds the elements of a `with` that the runtime may skip.
@@ -32,3 +33,4 @@ pub(crate) mod readers;
 pub mod recorded;
 pub(crate) mod specialize;
 pub(crate) mod strictness;
+pub(crate) mod unassigned;

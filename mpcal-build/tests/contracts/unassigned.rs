@@ -1,6 +1,6 @@
-//! The uses of unassigned variables that stop a node, although the checker continues.
+//! The uses of unassigned variables that stop a node, although TLC continues.
 
-use super::{ENGINES, assert_silent, project};
+use super::{CORRECT, ENGINES, assert_silent, project};
 
 const WARNING: &str = "warning[unassigned-variable]";
 
@@ -17,12 +17,31 @@ process (collector = 1) == instance Collector(ref shared);";
 
 const USE: &str = "seen := {x};";
 
+const FAILURE: &str = "is unassigned, and a node needs its value here";
+
 #[test]
-fn every_engine_warns() {
-    let model = project(COLLECTOR, &[]);
-    for engine in ENGINES {
-        model.expect(engine, 0, WARNING);
+fn every_engine_fails_at_the_step() {
+    for statement in [USE, "seen := {shared};", "while ({shared} # {}) { skip; };"] {
+        let model = project(COLLECTOR, &[(USE, statement)]);
+        for engine in ENGINES {
+            model.expect(engine, 1, FAILURE);
+        }
     }
+}
+
+#[test]
+fn a_use_that_no_run_reaches_unassigned_passes() {
+    let model = project(COLLECTOR, &[("or { skip; }", "or { await Ids = {}; }")]);
+    for engine in ENGINES {
+        let output = model.expect(engine, 0, CORRECT);
+        assert!(output.contains(WARNING), "{output}");
+    }
+}
+
+#[test]
+fn the_translation_for_tlc_has_no_assertion() {
+    let output = project(COLLECTOR, &[]).expect("tla --stdout M.tla", 0, WARNING);
+    assert!(!output.contains(FAILURE), "{output}");
 }
 
 #[test]
@@ -48,7 +67,9 @@ fn each_use_that_stops_only_a_node_is_reported() {
         "if (~has) { seen := {x}; };",
     ];
     for statement in uses {
-        project(COLLECTOR, &[(USE, statement)]).expect("check M.tla", 0, WARNING);
+        let model = project(COLLECTOR, &[(USE, statement)]);
+        model.expect("check M.tla", 0, WARNING);
+        model.expect(ENGINES[0], 1, FAILURE);
     }
 }
 

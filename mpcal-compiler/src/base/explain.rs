@@ -400,7 +400,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "unassigned-variable",
-        "A variable without an initial value may still be unassigned where a step puts it into a collection, binds it to a name, passes it to an operator or writes it to a `ref` parameter. The model checker continues with `defaultInitValue`, but a static type has no such value, so a node stops. The warning follows the text of one process, so it can be a false alarm, as when another process assigns the variable first. Give the variable an initial value.",
+        "A variable without an initial value may still be unassigned where a step puts it into a collection, binds it to a name, passes it to an operator or writes it to a `ref` parameter. TLC continues with `defaultInitValue`, but a static type has no such value, so a node stops. `verify` fails at the same step if a run reaches it without a value. The warning follows the text of one process, so it can be a false alarm, as when another process assigns the variable first. Give the variable an initial value.",
     ),
     code(
         "unbounded-set",

@@ -15,6 +15,7 @@ use crate::ir::trees::CheckableModel;
 use crate::ir::trees::Trees;
 use crate::middle::annotations::fair;
 use crate::middle::environment::{BoundRemover, mark_fair_branches};
+use crate::middle::unassigned::assert_assigned;
 
 /// The cached results of this module's queries, which report no diagnostics of their own.
 #[derive(Debug, Default)]
@@ -33,16 +34,34 @@ impl Compilation {
         }
 
         let plain = self.normal()?;
-        if !plain.model.may_have_environment_steps() || self.scenario.omits_environment {
+        let has_steps =
+            plain.model.may_have_environment_steps() && !self.scenario.omits_environment;
+        let has_assertions = self.scenario.is_strict && self.has_unassigned_uses();
+        if !has_steps && !has_assertions {
             return Some(plain);
         }
 
         let find = |_: &mut Diagnostics| {
             let mut trees = plain.clone();
-            self.add_environment_steps(&mut trees.model, &mut trees.normal)?;
+            if has_assertions {
+                assert_assigned(&mut trees.model, &mut trees.normal);
+            }
+            if has_steps {
+                self.add_environment_steps(&mut trees.model, &mut trees.normal)?;
+            }
             Some(trees)
         };
         self.memoize(&self.environment.normal, find).ok()
+    }
+
+    /// Returns `true` if a node may stop at an unassigned variable, for which a search needs assertions.
+    fn has_unassigned_uses(&self) -> bool {
+        let mut warnings = self
+            .normal
+            .get()
+            .into_iter()
+            .flat_map(|result| result.diagnostics.iter());
+        warnings.any(|warning| warning.code == "unassigned-variable")
     }
 
     /// Returns the normal form with the markers of its fair branches, or `None` if it has no such branch. Warns of
@@ -64,6 +83,9 @@ impl Compilation {
             return Some(Cow::Borrowed(unmarked));
         };
 
+        if self.scenario.is_strict {
+            assert_assigned(&mut trees.model, &mut trees.normal);
+        }
         if !self.scenario.omits_environment {
             self.add_environment_steps(&mut trees.model, &mut trees.normal)?;
         }
@@ -127,10 +149,12 @@ impl Compilation {
         self.memoize(&self.environment.unbounded, find).ok()
     }
 
-    /// Returns the [checkable model](Self::checkable_model) with its environment steps, or `None` if it needs none.
+    /// Returns the [checkable model](Self::checkable_model) with its environment steps and its assertions, or `None` if
+    /// it needs none.
     #[cfg(feature = "interpret")]
     pub(crate) fn checkable_with_environment(&self) -> Option<&CheckableModel> {
-        if !self.has_environment_steps() && !self.has_guarded_reads() {
+        if !self.has_environment_steps() && !self.has_guarded_reads() && !self.has_unassigned_uses()
+        {
             return None;
         }
 
@@ -142,6 +166,7 @@ impl Compilation {
                 mut names,
             } = self.with_properties(&operators, out)?;
 
+            assert_assigned(&mut model, &mut normal);
             self.add_environment_steps(&mut model, &mut normal)?;
             names.variables.extend(
                 model

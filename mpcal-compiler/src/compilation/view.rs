@@ -8,6 +8,7 @@ use crate::ir::storage::ProcessStorage;
 use crate::ir::trees::{CheckableModel, Trees};
 use crate::middle::environment::{add_steps, apply_scenario};
 use crate::middle::specialize::specialize;
+use crate::middle::unassigned::assert_assigned;
 
 /// A model whose processes have the variables and the steps that they have in the translation.
 pub(crate) struct ViewedModel {
@@ -87,6 +88,7 @@ impl Compilation {
         let is_free = self.free_names()?;
 
         let mut trees = written.clone();
+        assert_assigned(&mut trees.model, &mut trees.normal);
         add_steps(
             &self.sources,
             &mut trees.model,

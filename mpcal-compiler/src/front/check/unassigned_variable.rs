@@ -1,6 +1,6 @@
 //! The lint `unassigned-variable`: a step may need the value of an unassigned variable, as in `s := {x}`.
 //!
-//! The checker continues with `defaultInitValue`, which no static type of a node holds. This is a definite assignment
+//! TLC continues with `defaultInitValue`, which no static type of a node holds. This is a definite assignment
 //! analysis of each archetype instance, with one summary for each procedure.
 
 mod paths;
@@ -9,7 +9,8 @@ mod uses;
 use std::collections::{BTreeMap, BTreeSet};
 
 use self::paths::Paths;
-use self::uses::{Findings, Use};
+pub(crate) use self::uses::UnassignedUses;
+use self::uses::Use;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::ir::normal::{Block, End, Jump, Normal, Section, Step};
 use crate::ir::resolved::{
@@ -18,8 +19,9 @@ use crate::ir::resolved::{
 use crate::ir::storage::ProcessStorage;
 use crate::syntax::ast::RESTART;
 
-pub(crate) fn warn_unassigned_variables(model: &Model, normal: &Normal, out: &mut Diagnostics) {
-    let mut findings = Findings::default();
+/// Returns the uses at which a variable of an instance may be unassigned, and a node needs its value.
+pub(crate) fn unassigned_uses(model: &Model, normal: &Normal) -> UnassignedUses {
+    let mut findings = UnassignedUses::default();
     for storage in ProcessStorage::of_instances(model, normal) {
         let analysis = Analysis {
             model,
@@ -31,12 +33,15 @@ pub(crate) fn warn_unassigned_variables(model: &Model, normal: &Normal, out: &mu
         };
         analysis.run();
     }
+    findings
+}
 
-    for (variable, span) in findings.0 {
+pub(crate) fn warn_unassigned_variables(model: &Model, normal: &Normal, out: &mut Diagnostics) {
+    for (variable, span) in unassigned_uses(model, normal).first {
         let name = model.variable(variable).name;
         out.push(
             Diagnostic::warning("unassigned-variable", span, format!("`{name}` may be unassigned here"))
-                .because("the checker would continue with `defaultInitValue`, but a node can stop")
+                .because("a node would stop, and `verify` fails if a run gets here without a value")
                 .help("give the variable an initial value, and likewise any variable that is copied or passed to it"),
         );
     }
@@ -63,7 +68,7 @@ struct Analysis<'a> {
     solution: Solution,
     /// The critical sections whose entries have changed since their last visit.
     worklist: BTreeSet<(BodyId, usize)>,
-    findings: &'a mut Findings,
+    findings: &'a mut UnassignedUses,
 }
 
 impl<'a> Analysis<'a> {

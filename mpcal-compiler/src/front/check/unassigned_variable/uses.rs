@@ -1,12 +1,12 @@
-//! The uses of an unassigned variable that stop a node, although the checker continues.
+//! The uses of an unassigned variable that stop a node, although TLC continues.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 
 use super::paths::{Name, Paths};
 use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::ir::evaluation::{MAX_COMPARED_ITEMS, tolerates_unassigned};
-use crate::ir::resolved::{Expr, ExprKind, VariableId};
+use crate::ir::resolved::{BoundId, Expr, ExprId, ExprKind, VariableId};
 
 /// The way in which a statement or an operator uses a value.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -23,11 +23,18 @@ pub(super) enum Use {
     Embedding,
 }
 
-/// The first use of each variable that may stop a node.
+/// The uses of unassigned variables that may stop a node.
 #[derive(Default)]
-pub(super) struct Findings(pub(super) BTreeMap<VariableId, Span>);
+pub(crate) struct UnassignedUses {
+    /// The first such use of each variable.
+    pub(crate) first: BTreeMap<VariableId, Span>,
+    /// The uses of local variables, by their expressions.
+    pub(crate) operands: HashMap<ExprId, VariableId>,
+    /// The reads of `ref` parameters, by the names that they bind.
+    pub(crate) reads: HashMap<BoundId, VariableId>,
+}
 
-impl Findings {
+impl UnassignedUses {
     /// Records the uses in `e`. Returns `true` if `e` itself may be unassigned, and a node tolerates that.
     pub(super) fn check(&mut self, e: &Expr, usage: Use, paths: &Paths) -> bool {
         self.visit(e, usage, paths, false)
@@ -45,8 +52,12 @@ impl Findings {
                 Use::Embedding => true,
             };
             if stops_only_node {
-                let first = self.0.entry(name.variable()).or_insert(e.span);
+                let first = self.first.entry(name.variable()).or_insert(e.span);
                 *first = e.span.min(*first);
+                match name {
+                    Name::Variable(variable) => self.operands.insert(e.id, variable),
+                    Name::Read(parameter, bound) => self.reads.insert(bound, parameter),
+                };
             }
             return !stops_only_node;
         }
