@@ -84,3 +84,16 @@ fn an_assumption_without_a_value_fails_the_check() {
         "M.tla:3: this assumption cannot be evaluated",
     );
 }
+
+#[test]
+fn a_filter_that_only_a_node_would_build_fails_the_check() {
+    let body = r#"Valid(S) == {n \in S : Assert(n # 0, "zero")}
+(* --mpcal M {
+  archetype A() variables ids = {0, 7}; { a: await 7 \in Valid(ids); }
+  process (p = 1) == instance A();
+} *)"#;
+    let project = project(body, "SPECIFICATION Spec");
+    for command in ["verify M.tla", "verify --as-tla M.tla", "rust M.tla"] {
+        project.expect(command, 1, "error[built-filter]");
+    }
+}

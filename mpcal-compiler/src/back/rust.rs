@@ -186,6 +186,12 @@ pub(crate) fn emit(
     Some(Module { costs, ..module })
 }
 
+/// Reports the errors of a model's plan, without generating its module.
+pub(crate) fn check_plan(source: &Sources, written: &TypedModel, out: &mut Diagnostics) {
+    let slots = slots::slots(&written.model, &written.normal, &written.types);
+    plan::plan(source, written, &|e| slots.may_be_unassigned(e), out);
+}
+
 /// Generates the module, without its costs.
 fn module(
     cx: &Emitter<'_>,

@@ -4,7 +4,9 @@ use super::Compilation;
 use crate::back::pluscal;
 use crate::base::diagnostic::{Diagnostic, Diagnostics, Severity};
 use crate::front::check::{check_renamed_in_model, unchecked_initial_values};
+use crate::ir::resolved::{Expr, ExprKind};
 use crate::ir::translated::TranslatedItem;
+use crate::ir::trees::Trees;
 
 impl Compilation {
     /// Returns the warnings that every verdict needs, even one that is reached on the model's translation.
@@ -13,6 +15,7 @@ impl Compilation {
     pub fn verdict_warnings(&self) -> Vec<Diagnostic> {
         let _ = self.checkable_model();
         self.check_nodes();
+        self.check_filters();
         #[cfg(feature = "interpret")]
         {
             self.check_contracts();
@@ -33,6 +36,7 @@ impl Compilation {
                 warning.code,
                 "ambiguous-reply"
                     | "answer-in-one-step"
+                    | "built-filter"
                     | "call-in-one-step"
                     | "contract-annotation"
                     | "contract-violation"
@@ -52,6 +56,27 @@ impl Compilation {
             )
         });
         warnings
+    }
+
+    /// Reports each filter that a node would have to build although the checker only tests it.
+    fn check_filters(&self) {
+        self.memoize(&self.filter_check, |out| {
+            let trees = self.normal()?;
+            if !has_instance_and_filter(trees) {
+                return None;
+            }
+
+            // Any other problem only keeps the model from being compiled to Rust.
+            let mut found = Diagnostics::default();
+            let typed = self
+                .typed_apart(&mut found)
+                .filter(|_| !found.has_errors())?;
+            crate::back::rust::check_plan(&self.sources, &typed, &mut found);
+            for error in found.iter().filter(|error| error.code == "built-filter") {
+                out.push(error.clone());
+            }
+            Some(())
+        });
     }
 
     /// Returns the [generated code](Self::rust), and reports the ways in which its nodes may differ from the model.
@@ -113,4 +138,19 @@ impl Compilation {
             .ok()
             .map_or(&[], Vec::as_slice)
     }
+}
+
+/// Returns `false` if a model needs no check of its filters, which spares it type inference and planning.
+fn has_instance_and_filter(Trees { model, normal }: &Trees) -> bool {
+    let mut has_filter = false;
+    let mut visit = |e: &Expr| {
+        has_filter |= e.any(&mut |e| matches!(e.kind, ExprKind::Filter(..)));
+    };
+    for operator in &model.operators {
+        visit(&operator.body);
+    }
+    for section in normal.sections() {
+        section.block.each_expr(&mut visit);
+    }
+    has_filter && model.processes.iter().any(|it| model.is_instance(it))
 }

@@ -31,12 +31,11 @@ impl Compilation {
         self.memoize(&self.specialized, find).ok()
     }
 
-    /// Returns the model's types without reporting the diagnostics of inference. The caller provides a large stack.
-    #[cfg(feature = "interpret")]
-    pub(crate) fn typed_quietly(&self) -> Option<TypedModel> {
-        let ignored = &mut Diagnostics::default();
-        let trees = self.generated_trees(ignored)?;
-        self.infer(self.specialize(trees, ignored)?, ignored)
+    /// Returns the [typed model](Self::typed), whose diagnostics go only to `out`. The caller provides a large stack.
+    pub(crate) fn typed_apart(&self, out: &mut Diagnostics) -> Option<TypedModel> {
+        let trees = self.generated_trees(out)?;
+        let specialized = self.specialize(trees, out)?;
+        self.infer(specialized, out)
     }
 
     /// Returns the specialized form with the history variables. The caller provides a large stack.

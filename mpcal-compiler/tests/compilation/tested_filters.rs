@@ -1,11 +1,11 @@
-//! The limits on unfolding a filter at a membership test, and the warning `built-filter`.
+//! The limits on unfolding a filter at a membership test, and the error `built-filter`.
 
 use mpcal_compiler::{Compilation, Options, Source};
 
 /// A constant filter that fails at 0.
 const DIVISORS: &str = r"Divisors == {x \in 0..6 : \E y \in 1..2 : 6 \div x = y}";
 
-/// Compiles a step that evaluates `condition`. Returns the Rust, and `true` if it got the warning `built-filter`.
+/// Compiles a step that evaluates `condition`. Returns the Rust, or nothing and `true` after the error `built-filter`.
 fn compile(definitions: &str, condition: &str) -> (String, bool) {
     compile_with(definitions, condition, Options::default())
 }
@@ -22,13 +22,12 @@ EXTENDS Integers, FiniteSets, TLC
 ===="
     );
     let compilation = Compilation::new(Source::new("m.tla", model), &|_| None, options);
-    let rust = compilation.rust().expect("the model is valid").to_owned();
+    let rust = compilation.rust().map(str::to_owned);
 
-    let warnings = compilation.diagnostics();
-    (
-        rust,
-        warnings.iter().any(|found| found.code == "built-filter"),
-    )
+    let diagnostics = compilation.diagnostics();
+    let is_reported = diagnostics.iter().any(|found| found.code == "built-filter");
+    assert_eq!(rust.is_none(), is_reported, "{}", compilation.report(false));
+    (rust.unwrap_or_default(), is_reported)
 }
 
 #[test]
@@ -146,21 +145,15 @@ Good(s) == {filter}"
 }
 
 #[test]
-fn nested_tests_of_calls_do_not_double_the_code() {
-    let size = |depth: usize| {
-        let levels = (1..=depth).map(|level| {
-            let inner = format!("Level{}", level - 1);
-            format!(r"Level{level}(S) == {{x \in S : x \in {inner}(S) /\ -x \in {inner}(S)}}")
-        });
-        let levels = levels.collect::<Vec<_>>().join("\n");
-        let definitions = format!("Level0(S) == {{x \\in S : 6 \\div x > 1}}\n{levels}");
-        let (rust, is_reported) = compile(&definitions, &format!(r"k \in Level{depth}(s)"));
+fn nested_tests_of_calls_are_refused_before_they_double_the_code() {
+    let levels = (1..=16).map(|level| {
+        let inner = format!("Level{}", level - 1);
+        format!(r"Level{level}(S) == {{x \in S : x \in {inner}(S) /\ -x \in {inner}(S)}}")
+    });
+    let levels = levels.collect::<Vec<_>>().join("\n");
+    let definitions = format!("Level0(S) == {{x \\in S : 6 \\div x > 1}}\n{levels}");
 
-        assert!(is_reported);
-        rust.len()
-    };
-
-    assert!(size(16) < 4 * size(12));
+    assert!(compile(&definitions, r"k \in Level16(s)").1);
 }
 
 #[test]

@@ -9,7 +9,7 @@
 //! ```
 //!
 //! If that would repeat a scan in a loop, the copy is only the fallback of a test of the built set. A filter that is too
-//! long to copy, or has effects, is built and gets the warning `built-filter`.
+//! long to copy, or has effects, would have to be built, which is the error `built-filter`.
 //!
 //! A filter of [`Origin::Call`] is unfolded only during simplification, from the outside in. In the first phase, its copy
 //! would lengthen the enclosing definition, which might then be too long to unfold itself.
@@ -158,7 +158,7 @@ impl<'p, 'm> Unfolder<'p, 'm> {
         self.planner.span.set(outer_span);
     }
 
-    /// Replaces `e` by `rewritten`, and warns if the budget has left a filter to be built. `earlier_count` is the number
+    /// Replaces `e` by `rewritten`, and reports an error if the budget has left a filter to be built. `earlier_count` is the number
     /// of filters that had been copied before.
     fn finish(&mut self, e: &mut Expr, rewritten: Option<Expr>, earlier_count: usize) {
         // The checker does not share the budget, so it may pass a step at which the built filter stops a node.
@@ -166,7 +166,7 @@ impl<'p, 'm> Unfolder<'p, 'm> {
             && std::mem::take(&mut self.is_exhausted)
             && self.may_have_more_filters(e, self.filter_count - earlier_count)
         {
-            self.warn(e.span, "these definitions are too long to unfold");
+            self.refuse(e.span, "these definitions are too long to unfold");
         }
 
         if let Some(rewritten) = rewritten {
@@ -177,15 +177,15 @@ impl<'p, 'm> Unfolder<'p, 'm> {
     }
 
     /// Reports that the test or call at `span` leaves a fallible filter to be built.
-    fn warn(&self, span: Span, reason: &str) {
+    fn refuse(&self, span: Span, reason: &str) {
         let message =
             "a node may build a filter that the model only tests, and stop at another element";
-        let warning = Diagnostic::warning("built-filter", span, message)
+        let error = Diagnostic::error("built-filter", span, message)
             .because(reason)
             .help(
                 r"instead of testing `k` against the filter of `S` by `P`, write `k \in S /\ P(k)`",
             );
-        self.planner.warnings.borrow_mut().push(warning);
+        self.planner.warnings.borrow_mut().push(error);
     }
 
     /// Returns the replacement of `e`, if it is a test or a call that tests a fallible filter.
@@ -265,7 +265,7 @@ impl<'p, 'm> Unfolder<'p, 'm> {
         }
         if !planner.is_pure(&unfolded.set) {
             // A copy could repeat an effect.
-            self.warn(
+            self.refuse(
                 test.span,
                 "this set prints, asserts or calls an operator constant, so it is not unfolded",
             );
