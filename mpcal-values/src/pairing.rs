@@ -3,7 +3,7 @@
 //! Such a reply reaches a call only if the process has read no other request while that call, or an earlier one, was
 //! open. A guess could give one caller the reply of another, which is worse than a time-out.
 //!
-//! A node runs the machine in each critical section, and `verify` runs it on the model.
+//! A node runs the machine in each critical section. `verify` refuses a model in which it finds such an overlap.
 
 use crate::Value;
 

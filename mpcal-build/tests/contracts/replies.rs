@@ -2,7 +2,7 @@
 
 use super::{CORRECT, ENGINES, assert_silent, project};
 
-const WARNING: &str = "warning[dropped-reply]";
+const ERROR: &str = "error[dropped-reply]";
 const ASSUMPTION: &str = "`server` answers each call before";
 
 const SERVER: &str = r"
@@ -31,29 +31,18 @@ process (server = 1) == instance Server(ref requests, ref replies)
 
 #[test]
 fn a_search_finds_overlapping_calls() {
-    // The compiler takes the first guard for a flag, and the second for a limit, so their nodes pair replies differently.
+    // The compiler takes the first guard for a flag, and the second for a limit.
     for guard in ["await open # 2", "await open < 2"] {
         let model = project(SERVER, &[("await open = 0", guard)]);
         assert_silent(&model);
         for engine in ENGINES {
-            model.expect(engine, 0, WARNING);
+            model.expect(engine, 1, ERROR);
         }
     }
 }
 
-/// A released program may `send` the requests that the search takes for calls.
 #[test]
-fn a_dropped_reply_is_strict_from_edition_2() {
-    let strict = "verify --deny strict M.tla";
-    let overlap = ("await open = 0", "await open < 2");
-    project(SERVER, &[overlap]).expect(strict, 0, WARNING);
-
-    let edition = ("ASSUME TRUE", r"\* @edition: 2;");
-    project(SERVER, &[overlap, edition]).expect(strict, 1, "error[dropped-reply]");
-}
-
-#[test]
-fn a_reply_that_may_reach_a_newer_caller_is_an_assumption() {
+fn a_reply_that_may_be_meant_for_an_earlier_caller_fails() {
     let unused_ids = [
         ("Requests({1})", "Requests({[requestId |-> requests]})"),
         ("next = requests", "next = requests.requestId"),
@@ -61,7 +50,7 @@ fn a_reply_that_may_reach_a_newer_caller_is_an_assumption() {
     for edits in [&[][..], &unused_ids] {
         let model = project(LAGGING, edits);
         for engine in ENGINES {
-            model.expect(engine, 0, ASSUMPTION);
+            model.expect(engine, 1, ERROR);
         }
     }
 }
@@ -99,7 +88,7 @@ fn replies_that_a_node_can_pair_are_not_reported() {
     for edits in cases {
         let report = project(SERVER, edits).expect(ENGINES[0], 0, CORRECT);
         assert!(
-            !report.contains(WARNING) && !report.contains(ASSUMPTION),
+            !report.contains(ERROR) && !report.contains(ASSUMPTION),
             "{report}"
         );
     }
@@ -109,4 +98,19 @@ fn replies_that_a_node_can_pair_are_not_reported() {
 fn an_incomplete_search_is_an_assumption() {
     let many_states = ("requests = 2", r"noise \in 1..2001, requests = 1");
     project(SERVER, &[many_states]).expect(ENGINES[0], 0, ASSUMPTION);
+}
+
+#[test]
+fn a_warning_or_an_earlier_id_does_not_excuse_an_overlap() {
+    let declarations = &SERVER[SERVER.find("variables requests").unwrap()..];
+    for earlier in ["", "x: first := requests; replies := [requestId |-> 1];"] {
+        let block = format!(
+            "import Requests, Replies;
+archetype Server(ref requests, ref replies) variables first = 0, second = 0; {{
+  {earlier} a: first := requests; b: second := requests; c: replies := [answer |-> first];
+}}
+{declarations}"
+        );
+        project(&block, &[("requests = 2", "requests = 3")]).expect(ENGINES[0], 1, ERROR);
+    }
 }

@@ -120,7 +120,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "dropped-reply",
-        "`verify` found a run in which requests overlap, and a node cannot tell which one a reply answers. The node drops that reply, and the call times out. Give each request a field `requestId`, and copy it to the reply. The warning takes every request for a call, so it is a false alarm if clients submit the unanswered ones with `send`.",
+        "`verify` found a run in which a process replies without a `requestId` while an earlier request is unanswered. The model does not say which request that reply answers, so a node drops it, and the call times out. Give each request a field `requestId`, and copy it to the reply. The search takes every request for a call, even if clients submit some with `send`.",
     ),
     code(
         "duplicate-name",

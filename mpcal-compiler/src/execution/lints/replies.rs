@@ -1,16 +1,15 @@
-//! The search for a reply that a node would drop, or might give to the wrong caller, because requests overlap.
+//! The search for a reply without a `requestId` while an earlier request is unanswered.
 //!
-//! The lint `ambiguous-reply` guesses from a process's text. Where it is unsure, this search runs the model with the
-//! runtime's rules for pairing replies. It is apart from the main search, whose states must not grow by this history.
+//! The lint `ambiguous-reply` guesses from a process's text, whereas this search runs the model. It is apart from the
+//! main search, whose states must not grow by the number of open calls.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, HashSet};
 use std::rc::Rc;
 
 use mpcal_values::Value;
-use mpcal_values::pairing::{NO_KEY, Pairing};
 
-use crate::base::diagnostic::Diagnostic;
+use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::compilation::Compilation;
 use crate::execution::interpreter::paths::{PathAccess, PathFinder};
@@ -28,9 +27,6 @@ const MAX_TRANSITION_COUNT: usize = 2_000;
 
 const ID_FIELD: &str = "requestId";
 
-/// The correlation key of every call. Distinct keys would make equal states differ.
-const CALL: Value = Value::Int(0);
-
 impl Compilation {
     /// Searches for dropped replies, and adds them to the diagnostics. Returns the names of the other process
     /// declarations that may reply without an id while requests overlap.
@@ -47,7 +43,7 @@ impl Compilation {
                 .any(|file| file.text.contains(ID_FIELD));
             if mentions_id
                 && !suspects.is_empty()
-                && let Some(typed) = self.typed_quietly()
+                && let Some(typed) = self.typed_apart(&mut Diagnostics::default())
             {
                 suspects.retain(|declaration, _| !always_replies_with_id(&typed, *declaration));
             }
@@ -62,17 +58,17 @@ impl Compilation {
                 out.push(dropped_reply(label));
             }
 
-            suspects.retain(|_, suspect| suspect.may_overlap || end.is_none());
+            suspects.retain(|_, suspect| suspect.may_forget || end.is_none());
             let name = |declaration: &usize| trees.model.processes[*declaration].name.to_string();
             Some(suspects.keys().map(name).collect())
         })
     }
 }
 
-/// A process declaration that the lint neither reports nor clears.
+/// A process declaration whose text allows a reply without an id while requests overlap.
 struct Suspect {
-    /// `true` if a reply without an id can follow overlapping requests, in the search or after a crash.
-    may_overlap: bool,
+    /// `true` if a crash can make the process forget a request, which the search does not explore.
+    may_forget: bool,
 }
 
 /// Returns the suspects by declaration. `has_crashes` is `true` if the check lets every node crash.
@@ -86,18 +82,11 @@ fn suspects(Trees { model, normal }: &Trees, has_crashes: bool) -> BTreeMap<usiz
         let may_forget = may_crash && overlap::has_volatile_state(model, normal, &storage);
         let may_restart = may_forget && !storage.is_durable;
 
-        match overlap::find(model, normal, &storage) {
-            Some(reply) if reply.is_certain => continue,
-            Some(_) => {}
-            None if overlap::is_possible(model, normal, &storage, may_restart) => {}
-            None => continue,
+        if overlap::find(model, normal, &storage).is_some()
+            || overlap::is_possible(model, normal, &storage, may_restart)
+        {
+            suspects.insert(declaration, Suspect { may_forget });
         }
-        suspects.insert(
-            declaration,
-            Suspect {
-                may_overlap: may_forget,
-            },
-        );
     }
     suspects
 }
@@ -120,45 +109,27 @@ fn always_replies_with_id(typed: &TypedModel, declaration: usize) -> bool {
     types.records[*record].always_has_field(&ID_FIELD.into())
 }
 
-/// The callers that wait for one process.
-#[derive(Clone, Default, PartialEq, Eq, Hash)]
-struct Callers {
-    count: usize,
-    pairing: Pairing,
-    /// `true` if the process has replied with a `requestId`, so that a reply without one may be a notification.
-    has_used_id: bool,
-}
-
-impl Callers {
-    /// Returns the callers after a step with these `accesses`, or `None` if the node drops a reply while a caller waits.
-    /// Marks `suspect` if the node has to guess the caller.
-    fn after(mut self, suspect: &mut Suspect, accesses: &[PathAccess]) -> Option<Self> {
-        for access in accesses {
-            if access.standard.map(Standard::kind) == Some(Kind::Requests) {
-                self.pairing.on_request(CALL);
-                self.count += 1;
-            }
-            if access.standard.map(Standard::kind) != Some(Kind::Replies) || self.count == 0 {
-                continue;
-            }
-
-            // The model does not say whether a reply is meant for the latest caller or for an earlier one.
-            let has_id = access.value.field(ID_FIELD).is_ok();
-            suspect.may_overlap |= !has_id && (self.count > 1 || self.pairing.key == NO_KEY);
-
-            let is_delivered = self.pairing.on_reply() == CALL || has_id;
-            if !is_delivered && !self.has_used_id {
-                return None;
-            }
-            self.count -= usize::from(is_delivered);
-            self.has_used_id |= has_id;
+/// Returns the number of a process's unanswered requests after a step with these `accesses`, or `None` if one of the
+/// step's replies could answer several of them.
+fn open_after(mut count: usize, accesses: &[PathAccess]) -> Option<usize> {
+    for access in accesses {
+        let kind = access.standard.map(Standard::kind);
+        count += usize::from(kind == Some(Kind::Requests));
+        if kind != Some(Kind::Replies) {
+            continue;
         }
-        Some(self)
+
+        // The model does not say whether a reply is meant for the latest caller or for an earlier one.
+        if count > 1 && access.value.field(ID_FIELD).is_err() {
+            return None;
+        }
+        count = count.saturating_sub(1);
     }
+    Some(count)
 }
 
-/// A state of the model, with the callers of each process.
-type Node = (State, Vec<Callers>);
+/// A state of the model, with the number of unanswered requests of each process.
+type Node = (State, Vec<usize>);
 
 /// The nodes found so far. Those with the most callers are expanded first, and among them the oldest.
 #[derive(Default)]
@@ -169,8 +140,8 @@ struct Frontier {
 }
 
 impl Frontier {
-    fn push(&mut self, state: State, callers: Vec<Callers>) {
-        let caller_count = callers.iter().map(|callers| callers.count).sum();
+    fn push(&mut self, state: State, callers: Vec<usize>) {
+        let caller_count = callers.iter().sum();
         let node = Rc::new((state, callers));
         if self.visited.insert(Rc::clone(&node)) {
             self.queue.push((caller_count, Reverse(self.nodes.len())));
@@ -196,7 +167,7 @@ fn search(
 
     let mut frontier = Frontier::default();
     for state in program.initial().ok()? {
-        let callers = vec![Callers::default(); state.processes.len()];
+        let callers = vec![0; state.processes.len()];
         frontier.push(state, callers);
     }
 
@@ -217,8 +188,8 @@ fn search(
                 };
 
                 let mut callers = callers.clone();
-                if let Some(suspect) = suspects.get_mut(&process.declaration) {
-                    if let Some(after) = callers[position].clone().after(suspect, &path.accesses) {
+                if suspects.contains_key(&process.declaration) {
+                    if let Some(after) = open_after(callers[position], &path.accesses) {
                         callers[position] = after;
                     } else {
                         suspects.remove(&process.declaration);
@@ -243,7 +214,7 @@ fn is_crash(access: &PathAccess) -> bool {
 }
 
 fn dropped_reply(label: Span) -> Diagnostic {
-    Diagnostic::warning("dropped-reply", label, "a reply of this step does not say which request it answers")
-        .because("in a run of the model, requests overlap, so the reply reaches no caller")
+    Diagnostic::error("dropped-reply", label, "a reply of this step does not say which request it answers")
+        .because("in a run of the model, an earlier request is still unanswered, so the reply may be for either")
         .help("give each request a field `requestId`, and copy it to the reply; or answer each request at once")
 }
