@@ -40,11 +40,16 @@ fn hand_written_formulas_need_not_mention_added_variables() {
 }
 
 #[test]
-fn an_instance_need_not_substitute_added_variables() {
+fn an_instance_without_added_variables_is_checked_only_for_safety() {
     let outer = "---- MODULE outer ----\nVARIABLES calls, failures, poked, pc\nINSTANCE m\n====";
     let project = Project::new(&[("m.tla", MODEL), ("outer.tla", outer)]);
     project.expect(
         "verify --as-tla outer.tla",
+        1,
+        "deadlock and liveness cannot be checked",
+    );
+    project.expect(
+        "verify --as-tla --allow-deadlock outer.tla",
         0,
         "declare `VARIABLE faultsEnded`",
     );

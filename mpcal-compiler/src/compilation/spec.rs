@@ -76,6 +76,8 @@ pub struct SpecCompilation {
     configuration: Option<Configuration>,
     has_mpcal_block: bool,
     crash_count: u8,
+    /// `true` if the behaviour is that of a model whose `INSTANCE` has left out its environment steps.
+    lacks_environment: bool,
     /// The variables that the translations have added for crashes and environment steps.
     added_variables: Vec<Variable>,
     bindings: proof::Bindings,
@@ -319,6 +321,7 @@ impl SpecCompilation {
                 configuration: parsed,
                 has_mpcal_block,
                 crash_count,
+                lacks_environment: false,
                 added_variables,
                 bindings,
                 remaining_bounds,
@@ -377,8 +380,12 @@ impl SpecCompilation {
         if let (Some(spec), Some((_, start)), 1..) = (&mut spec, configuration, crash_count) {
             scenario::expose_crashes(spec, &options.scenario, start, &mut out);
         }
+        let lacks_environment = spec
+            .as_ref()
+            .is_some_and(|spec| scenario::has_behaviour_of(spec, &sources, without_environment));
         Self {
             sources,
+            lacks_environment,
             diagnostics: out.sorted(),
             spec: spec.map(Arc::new),
             configuration: parsed,
@@ -447,6 +454,13 @@ impl SpecCompilation {
     #[must_use]
     pub fn crash_count(&self) -> u8 {
         self.crash_count
+    }
+
+    /// Returns `true` if the behaviour lacks the environment steps of its model, so that a search can miss a hang.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn lacks_environment(&self) -> bool {
+        self.lacks_environment
     }
 
     /// Returns a sentence for each entry of the configuration that replaces the behaviour of a model's translation.

@@ -31,6 +31,9 @@ const FALSE_ASSUMPTION: &str = "this assumption is false";
 
 const IDLE: &str = "a state that waits for a further request is no deadlock; TLC reports it as one";
 
+const LACKS_ENVIRONMENT: &str = "deadlock and liveness cannot be checked, because the `INSTANCE` leaves out the \
+    environment's steps: declare the variables that the warnings name, or check only safety, with `--allow-deadlock`";
+
 const UNGUIDED: &str = "the walks are not guided and use one thread, because the specification uses registers, \
     statistics, the trace, files, commands or the clock; without them, deep bugs are found much sooner";
 
@@ -317,6 +320,16 @@ impl<'r> Run<'r> {
                 message,
                 Some("use `--coverage`"),
             ));
+        }
+
+        let checks_progress = options.limits.deadlock || !system.properties().is_empty();
+        if checks_progress
+            && subject
+                .spec
+                .as_ref()
+                .is_some_and(SpecCompilation::lacks_environment)
+        {
+            return Err(self.model_error(LACKS_ENVIRONMENT));
         }
 
         if system.guides_walks() {

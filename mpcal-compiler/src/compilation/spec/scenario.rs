@@ -5,9 +5,10 @@ use mpcal_eval::spec::{Behaviour, Builtin, Spec, Term, TermKind};
 use super::added::{position, reaches};
 use crate::back::tla::{CRASH_ACTION, DISK_LOSS_ACTION};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
-use crate::base::source::Span;
+use crate::base::source::{Sources, Span};
 use crate::ir::resolved::Variable;
 use crate::ir::scenario::Scenario;
+use crate::syntax::region::{TLA, find_region};
 
 /// Keeps the configuration at `configuration` from hiding crashes.
 pub(super) fn expose_crashes(
@@ -53,6 +54,29 @@ pub(super) fn reduced_instance(instance: Span, name: &str) -> Diagnostic {
     Diagnostic::warning("tlc-difference", instance, format!("TLC needs a substitution for `{name}`"))
         .because("this instance is checked without the environment's steps, so a search of it can miss a hang")
         .help(format!("declare `VARIABLE {name}` before the instance, or add `WITH {name} <- …` to a refinement"))
+}
+
+/// Returns `true` if the behaviour of `spec` uses the translation in one of the files at `paths`. A model that is only
+/// refined does not count.
+pub(super) fn has_behaviour_of(spec: &Spec, sources: &Sources, paths: &[&str]) -> bool {
+    let Some(Behaviour::Specification(steps) | Behaviour::InitAndNext(_, steps)) = &spec.behaviour
+    else {
+        return false;
+    };
+
+    let files = sources.files().filter(|file| paths.contains(&&*file.path));
+    let translations: Vec<Span> = files
+        .filter_map(|file| Some(file.span(find_region(file, TLA)?)))
+        .collect();
+    reaches(&spec.definitions, &steps.term, |kind| {
+        let TermKind::Call(id, _) = kind else {
+            return false;
+        };
+        let start = spec.definitions[id.0 as usize].body.location.start;
+        translations
+            .iter()
+            .any(|region| (region.start..region.end).contains(&start))
+    })
 }
 
 /// Extends the `VIEW` by the variables that the translation has `added`, whose steps the view would otherwise hide.
