@@ -29,7 +29,7 @@
 mod model {
     use ::mpcal_runtime::generated as rt;
 
-    const _: () = rt::assert_version("0.1.5");
+    const _: () = rt::assert_version("0.2.0");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
     pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x91ab_fe5d_d378_0091);
