@@ -5,7 +5,6 @@
 (* do, either all honest nodes deliver the same value or none delivers. If *)
 (* the sender is honest, they deliver the sender's value.                  *)
 (***************************************************************************)
-\* @edition: 2;
 EXTENDS Integers, FiniteSets, TLC
 
 CONSTANTS

@@ -9,7 +9,6 @@
 (* and commutative replicated data types" (2011). The replicas converge    *)
 (* even if updates are delayed, duplicated or reordered.                   *)
 (***************************************************************************)
-\* @edition: 2;
 EXTENDS Integers, Sequences, FiniteSets, TLC
 
 CONSTANTS

@@ -4,7 +4,6 @@
 (* consumers request them one at a time. Each item goes to exactly one     *)
 (* consumer. Once the queue is empty, the producer answers Empty.          *)
 (***************************************************************************)
-\* @edition: 2;
 EXTENDS Naturals, Sequences, FiniteSets
 CONSTANTS NumConsumers, NumItems
 

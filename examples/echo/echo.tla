@@ -1,6 +1,5 @@
 -------------------------------- MODULE echo --------------------------------
 \* An echo server: it returns each message to the caller that sent it.
-\* @edition: 2;
 EXTENDS Naturals, Sequences, TLC
 
 CONSTANTS NumCallers, Rounds

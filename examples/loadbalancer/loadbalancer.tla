@@ -10,7 +10,6 @@
 (* The first part fixes the version of a download, and the client rejects  *)
 (* parts of other versions.                                                *)
 (***************************************************************************)
-\* @edition: 2;
 EXTENDS Integers, Sequences, TLC
 
 CONSTANTS

@@ -8,7 +8,6 @@
 (* are reliable and preserve each sender's order, like TCP, but requests   *)
 (* from different clients may overtake each other.                         *)
 (***************************************************************************)
-\* @edition: 2;
 EXTENDS Naturals, Sequences, FiniteSets, TLC
 CONSTANT NumClients
 

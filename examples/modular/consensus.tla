@@ -10,7 +10,6 @@
 (* `agreement` states what that model may assume. A server's term and log  *)
 (* survive a crash.                                                        *)
 (***************************************************************************)
-\* @edition: 2;
 EXTENDS agreement, Sequences, TLC
 
 CONSTANTS

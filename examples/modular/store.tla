@@ -5,7 +5,6 @@
 (* log order. The protocol is a separate model, and the module `agreement` *)
 (* states what the store may assume about it.                              *)
 (***************************************************************************)
-\* @edition: 2;
 EXTENDS agreement, Sequences, TLC
 
 CONSTANTS NumReplicas, NumClients, Rounds, Crashes

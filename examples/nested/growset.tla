@@ -8,7 +8,6 @@
 (* A replica serves read and add requests, so the set can implement a      *)
 (* variable of another model. See nested.tla.                              *)
 (***************************************************************************)
-\* @edition: 2;
 EXTENDS Integers, FiniteSets, TLC
 
 CONSTANTS

@@ -7,7 +7,6 @@
 (* model abstracts from how the replicas communicate. At run time, the     *)
 (* separate model growset.tla implements the mapping macro GrowOnlySet.    *)
 (***************************************************************************)
-\* @edition: 2;
 EXTENDS Integers, FiniteSets, TLC
 
 CONSTANTS

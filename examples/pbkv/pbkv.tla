@@ -11,7 +11,6 @@
 (* between them survive crashes, so a crash is equivalent to a pause. The  *)
 (* failure detector may mistake any pause for a crash.                     *)
 (***************************************************************************)
-\* @edition: 2;
 EXTENDS Integers, Sequences, FiniteSets, TLC
 
 CONSTANTS

@@ -10,7 +10,6 @@
 (* The failure detector may suspect a live back-end, and eventually        *)
 (* suspects a crashed one. A back-end that crashes stays down.             *)
 (***************************************************************************)
-\* @edition: 2;
 EXTENDS Integers, Sequences, FiniteSets, TLC
 
 CONSTANTS NumBackends, NumClients, Rounds

@@ -9,7 +9,6 @@
 (* FIFO. So once a replica has received a later timestamp from every peer, *)
 (* no earlier command can still arrive, and the command can be applied.    *)
 (***************************************************************************)
-\* @edition: 2;
 EXTENDS Integers, Sequences, FiniteSets, TLC
 
 CONSTANTS

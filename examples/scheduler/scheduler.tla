@@ -1,6 +1,5 @@
 ------------------------------ MODULE scheduler ------------------------------
 \* A job scheduler whose coordinator is replicated, and whose workers come and go. Each job runs at least once.
-\* @edition: 2;
 EXTENDS Naturals, Sequences, FiniteSets, TLC
 
 CONSTANTS

@@ -12,7 +12,6 @@
 (* this livelock, the coordinator with the smaller ID is refused, and the  *)
 (* one with the larger ID waits for the vote.                              *)
 (***************************************************************************)
-\* @edition: 2;
 EXTENDS Integers, Sequences, FiniteSets, TLC
 
 CONSTANTS

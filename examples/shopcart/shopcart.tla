@@ -8,7 +8,6 @@
 (* removes only the additions that the node has seen, so a concurrent      *)
 (* addition survives.                                                      *)
 (***************************************************************************)
-\* @edition: 2;
 EXTENDS Integers, Sequences, FiniteSets, TLC
 
 CONSTANTS

@@ -9,7 +9,6 @@
 (* a slot without having voted to skip it votes to finalize the slot's     *)
 (* block.                                                                  *)
 (***************************************************************************)
-\* @edition: 2;
 EXTENDS Integers, Sequences, FiniteSets, TLC
 
 CONSTANTS

@@ -9,7 +9,6 @@
 (* account. The effects of a step survive a crash completely or not at     *)
 (* all.                                                                    *)
 (***************************************************************************)
-\* @edition: 2;
 EXTENDS Integers, Sequences, FiniteSets, TLC
 
 CONSTANTS

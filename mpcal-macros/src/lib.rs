@@ -44,7 +44,6 @@ use crate::input::MacroInput;
 /// mod counter {
 ///     mpcal_macros::mpcal! { r#"
 ///         --mpcal Counter {
-///           \* @edition: 2;
 ///           archetype Worker(ref counter, rounds)
 ///           {
 ///             add:

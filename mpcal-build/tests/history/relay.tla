@@ -1,7 +1,6 @@
 ---- MODULE relay ----
 EXTENDS Naturals, Sequences, TLC
 CONSTANT Tag
-\* @edition: 2;
 (* --mpcal Relay {
   import ReliableLink;
   define {

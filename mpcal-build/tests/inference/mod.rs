@@ -266,7 +266,6 @@ fn a_variant_that_the_samples_may_lack_gets_a_warning() {
 #[test]
 fn a_branch_for_the_message_of_another_process_is_no_missing_request() {
     let model = r#"---- MODULE m ----
-\* @edition: 2;
 EXTENDS Naturals, Sequences, TLC
 (* --mpcal M {
   import ReliableLink, Requests;

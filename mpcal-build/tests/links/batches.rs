@@ -18,7 +18,6 @@ fn model([link, batch]: [&str; 2], sends: &str) -> String {
     let imports = format!("{link}, {batch}").replace("(ref faults)", "");
     format!(
         r"---- MODULE m ----
-\* @edition: 2;
 EXTENDS Naturals, Sequences, TLC
 (* --mpcal M {{
   import {imports};

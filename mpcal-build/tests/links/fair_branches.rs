@@ -11,7 +11,6 @@ const VIOLATED: &str = "is violated";
 fn project(body: &str) -> Project {
     let model = format!(
         r"---- MODULE m ----
-\* @edition: 2;
 EXTENDS Naturals, Sequences, TLC
 (* --mpcal M {{
   import Timer;

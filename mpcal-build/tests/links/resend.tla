@@ -1,6 +1,5 @@
 ------------------------------- MODULE resend -------------------------------
 \* A sender resends all its pending messages whenever a timer fires, until the receiver has acknowledged each.
-\* @edition: 2;
 EXTENDS Naturals, Sequences, TLC
 
 (*

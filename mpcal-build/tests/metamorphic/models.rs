@@ -108,7 +108,6 @@ impl Model {
 
         let text = format!(
             r"---- MODULE M ----
-\* @edition: 2;
 {DEFINITIONS}
 (* --mpcal M {{
 {MACROS}

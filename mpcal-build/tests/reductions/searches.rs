@@ -192,7 +192,7 @@ fn processes_are_symmetric_only_if_their_nodes_are() {
 fn the_end_of_the_faults_is_skipped_unless_it_can_be_seen() {
     let model = |invariant| {
         let body = format!(
-            r"\* @edition: 2;
+            r"
 (* --mpcal M {{
 import Timeout;
 archetype Waiter(ref timer) {{ wait: await timer }}

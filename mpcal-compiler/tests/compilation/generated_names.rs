@@ -80,7 +80,7 @@ fn any_string_can_name_a_variant_or_a_field() {
                  step: if (op = "z" /\ m.kind = "z") {{
                    op := "{text}"; m := [kind |-> "{text}", n |-> r["{text}"]]; r := ("{text}" :> 2) @@ r;
                  }};
-               }} \* @edition: 2;
+               }}
             "#
         ));
         assert!(model.rust().is_some(), "{text:?}: {}", model.report(false));

@@ -227,7 +227,7 @@ fn ordinary_expressions_keep_their_text_and_type() {
 
 #[test]
 fn an_annotated_operator_survives_specialization() {
-    let definitions = r"\* @edition: 2;
+    let definitions = r"
 \* @type: ({ up: Int }) => Int;
 Up(c) == c.up
 Id(x) == x";

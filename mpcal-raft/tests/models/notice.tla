@@ -1,6 +1,5 @@
 ---- MODULE notice ----
 \* One replica appends an entry and terminates. The others keep reading.
-\* @edition: 2;
 \* @crashes: 0;
 EXTENDS Naturals, Sequences, TLC
 

@@ -1,7 +1,6 @@
 -------------------------------- MODULE jobs --------------------------------
 \* A priority queue of jobs. A lower number is more urgent, and jobs of one
 \* priority are taken in the order of their submission.
-\* @edition: 2;
 EXTENDS Integers, Sequences, FiniteSets, TLC
 
 CONSTANTS Tasks, MaxRequests

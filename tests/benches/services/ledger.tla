@@ -1,6 +1,5 @@
 ------------------------------- MODULE ledger -------------------------------
 \* A ledger of named accounts, none of which is ever overdrawn.
-\* @edition: 2;
 EXTENDS Integers, Sequences, FiniteSets, TLC
 
 CONSTANTS Names, MaxRequests

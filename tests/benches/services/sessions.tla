@@ -1,6 +1,5 @@
 ------------------------------ MODULE sessions ------------------------------
 \* Login sessions, which expire `Lifetime` ticks after their last renewal.
-\* @edition: 2;
 EXTENDS Integers, Sequences, FiniteSets, TLC
 
 CONSTANTS Tokens, Users, Lifetime, MaxRequests, Nil

@@ -1,5 +1,4 @@
 ---- MODULE answers ----
-\* @edition: 2;
 \* A process that answers every question in a set of messages, and can do so again and again.
 EXTENDS Naturals
 (*

@@ -1,7 +1,6 @@
 ---- MODULE bulletin ----
 \* Each board stores the notes that it is given, and passes them on to the other two. The request 0 adds nothing. Every
 \* reply lists the board's notes.
-\* @edition: 2;
 EXTENDS Naturals, Sequences, TLC
 
 (*

@@ -1,6 +1,5 @@
 ---- MODULE depot ----
 \* Processes whose nodes can lose messages or leave stored state unused.
-\* @edition: 2;
 EXTENDS Naturals, Sequences, TLC
 
 CONSTANT SenderCount

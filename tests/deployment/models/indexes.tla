@@ -1,7 +1,6 @@
 ------------------------------- MODULE indexes -------------------------------
 \* A loop that edits large collections in every way, and searches them through
 \* indexes, for tests/costs.rs. No label may visit a whole collection.
-\* @edition: 2;
 EXTENDS Integers, Sequences, FiniteSets, TLC, FiniteSetsExt
 
 CONSTANT Size

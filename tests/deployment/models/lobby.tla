@@ -1,6 +1,5 @@
 ---- MODULE lobby ----
 \* Guests join, and tell the host their seat and the room that they believe to be in.
-\* @edition: 2;
 EXTENDS Naturals, Sequences
 
 CONSTANT

@@ -1,5 +1,4 @@
 ---- MODULE poll ----
-\* @edition: 2;
 \* A vote over a set of messages. The chair decides by a majority, so the processes finish at different times.
 EXTENDS Naturals, FiniteSets, TLC
 CONSTANTS Voters, HeckleCount, Stale

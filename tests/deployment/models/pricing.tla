@@ -1,6 +1,5 @@
 ---- MODULE pricing ----
 \* A till that adds up prices. The program supplies the price list.
-\* @edition: 2;
 EXTENDS Naturals
 CONSTANTS
   \* @type: Int => Int;

@@ -1,7 +1,6 @@
 ---- MODULE rally ----
 \* Each runner reports to the marshal once, and the marshal sends the total to the anchor. The link is indexed by pairs of
 \* a sender and a receiver. The marshal's process has an id of its own, and uses the inboxes of the constant `Desk`.
-\* @edition: 2;
 EXTENDS Naturals, Sequences, TLC
 
 CONSTANTS Size, Laps, Desk

@@ -1,7 +1,6 @@
 ---- MODULE relays ----
 \* Relays like the tutorial's front end, which pass each request to the store that it names. The stores 1 and 2 are behind
 \* durable links, and the stores 3 and 4 behind lossy ones. A store answers a request with its item, unless that is 0.
-\* @edition: 2;
 EXTENDS Naturals, Sequences, TLC
 
 Orders(stores) == [requestId : 1..2, store : stores, item : 0..1]

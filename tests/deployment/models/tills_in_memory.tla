@@ -1,6 +1,5 @@
 ---- MODULE tills_in_memory ----
 \* The version of `tills.tla` whose total is not durable.
-\* @edition: 2;
 EXTENDS Naturals, Sequences, TLC
 
 CONSTANT TillCount

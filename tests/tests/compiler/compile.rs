@@ -177,7 +177,6 @@ Reply == 3
 #[test]
 fn a_nested_record_is_named_after_its_field() {
     let model = r"---- MODULE Nested ----
-\* @edition: 2;
 EXTENDS Integers
 Without(f, S) == [x \in DOMAIN f \ S |-> f[x]]
 (* --mpcal Nested {

@@ -1,6 +1,5 @@
 ------------------------------ MODULE counter ------------------------------
 \* Workers increment a shared counter. Each increment is one atomic step, so none is lost.
-\* @edition: 2;
 EXTENDS Naturals, TLC
 CONSTANTS NumWorkers, Rounds
 

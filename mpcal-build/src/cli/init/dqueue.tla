@@ -1,6 +1,5 @@
 ------------------------------ MODULE dqueue ------------------------------
 \* A work queue. A producer holds numbered items, and consumers request them one at a time.
-\* @edition: 2;
 EXTENDS Naturals, Sequences, FiniteSets, TLC
 CONSTANTS NumConsumers, NumItems
 

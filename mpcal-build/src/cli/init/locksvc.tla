@@ -1,7 +1,6 @@
 ------------------------------ MODULE locksvc ------------------------------
 \* A lock service that survives crashes. Each client takes the requests "acquire" and "release" from its user, and one
 \* server grants the lock in order of arrival. To try it, run `mpcal-build run locksvc.tla` and type `help`.
-\* @edition: 2;
 EXTENDS Naturals, Sequences, FiniteSets, TLC
 CONSTANTS NumClients, MaxRequests, MaxCrashes
 

@@ -2,7 +2,6 @@
 \* Consensus on one value, with Raft's terms and votes: a replicated log of a single entry. A client proposes a string
 \* to any server, and the reply is the value that the servers have decided on. To try it, run `mpcal-build run raft.tla`
 \* and type `help`.
-\* @edition: 2;
 EXTENDS Naturals, Sequences, FiniteSets, TLC
 CONSTANTS NumServers, Values, MaxRequests, MaxTerm, MaxLosses, MaxCrashes
 
