@@ -42,7 +42,7 @@ fn every_chapter_is_in_the_table_of_contents() {
 /// Recursively collects the files with `extension`. Skips build output and files that are deliberately invalid or
 /// frozen.
 fn collect_files(directory: &Path, extension: &str, paths: &mut Vec<PathBuf>) {
-    const EXCLUDED: [&str; 10] = [
+    const EXCLUDED: [&str; 11] = [
         "target",
         "ui",
         "errors",
@@ -53,6 +53,7 @@ fn collect_files(directory: &Path, extension: &str, paths: &mut Vec<PathBuf>) {
         "13e1d832",
         "c482939a",
         "fe91360a",
+        "a6a99fdd",
     ];
     for entry in fs::read_dir(directory)
         .expect("the directory is readable")
