@@ -219,7 +219,7 @@ impl<K: Data> ReplicatedSet<K> {
         name: &str,
     ) -> io::Result<Self> {
         let other = || not_a_set(name);
-        let types = Self::stored_types(name);
+        let types = Self::stored_types(wal, name);
         let (cell, is_new) = wal.claim_typed(name, &types, |content, converter| {
             let acceptor = match content {
                 Some(content) => {
@@ -242,9 +242,9 @@ impl<K: Data> ReplicatedSet<K> {
         Self::start(cell, me, listener, peers, config)
     }
 
-    fn stored_types(name: &str) -> ResourceTypes {
+    fn stored_types(wal: &Wal, name: &str) -> ResourceTypes {
         // Each variable carries its own descriptor, so only the members' ids have a type here.
-        ResourceTypes::new(name, vec![None, K::schema()])
+        wal.types(name, vec![None, K::schema()])
     }
 
     /// Applies or discards the writes of the section that a crash left in doubt, if there is one. That needs a majority.
@@ -279,7 +279,7 @@ impl<K: Data> ReplicatedSet<K> {
         let (_, is_new) =
             wal.claim_typed(
                 name,
-                &Self::stored_types(name),
+                &Self::stored_types(wal, name),
                 |content, _| match content {
                     Some(_) => Err(name_in_use(name)),
                     None => Ok(cell.clone()),
@@ -556,8 +556,10 @@ impl<K: Data, T: Data> Replicated<K, T> {
         };
         let descriptor = values.get(&self.descriptor_name);
         let log = self.set.log.get().filter(|_| descriptor.is_none());
-        let assumed = log.map(|log| log.assumed_descriptor(&self.name, &self.types));
-        match self.types.converter(descriptor.or(assumed.as_deref()))? {
+        let declared = log
+            .map(|log| log.declared_descriptor(&self.name, &self.types))
+            .transpose()?;
+        match self.types.converter(descriptor.or(declared.as_deref()))? {
             Some(converter) => converter.whole(bytes, &self.initial),
             None => decode(bytes).ok_or_else(|| self.types.undecodable()),
         }

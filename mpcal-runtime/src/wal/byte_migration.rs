@@ -23,7 +23,7 @@ pub(super) fn migrate_content(
 ) -> Result<ResourceContent, String> {
     let mut new = ResourceContent::default();
     // Keep the migration version, or the typed migrations would run again.
-    new.descriptor = old.descriptor.as_deref().and_then(without_schemas);
+    new.descriptor = without_schemas(old);
     for change in old.changes() {
         let change = migrate_change(name, schema, change, hook)?;
         new.add(&change).ok_or_else(|| {

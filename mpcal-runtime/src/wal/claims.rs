@@ -6,8 +6,9 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use super::catalog::{AnyResource, name_in_use};
+use super::catalog::{AnyResource, CatalogEntry, name_in_use};
 use super::opaque_sets::{self, Renamings};
+use super::schema::{KEY, PAYLOAD};
 use super::{Converter, Entry, LoggedResource, ResourceContent, ResourceTypes, Wal};
 use crate::value::opaque::revision;
 use crate::value::{Data, Schema};
@@ -74,6 +75,43 @@ impl Wal {
         self.0.migrations.add(name, version, migration)
     }
 
+    /// Declares the type with which release 0.1.0 or 0.1.1 stored the resource called `name`. Call it before you open
+    /// the resource.
+    ///
+    /// Logs of those releases have no schemas, and today's compiler may infer other types for the same model. Opening
+    /// such a resource therefore fails unless this call, or the argument of [migration](Self::migrate) 1, names the
+    /// stored type. The log then converts the value by name, and stores the new schema with it. The call has no effect on
+    /// a value that was stored with a schema.
+    ///
+    /// `schema` describes what [`migrate`](Self::migrate) would pass to a migration. List fields and variants in the
+    /// order in which the old program's Rust type has them.
+    ///
+    /// # Examples
+    ///
+    /// ```
+    /// use mpcal_runtime::resource::Durable;
+    /// use mpcal_runtime::value::Schema;
+    /// use mpcal_runtime::wal::{Wal, WalConfig};
+    ///
+    /// # fn main() -> std::io::Result<()> {
+    /// # let directory = tempfile::tempdir()?;
+    /// let wal = Wal::open(directory.path().join("node.wal"), &WalConfig::default())?;
+    /// wal.declare_type("term", Schema::Int);
+    /// let term = Durable::new(&wal, "term", 0)?;
+    /// # assert_eq!(term.load(), 0);
+    /// # Ok(())
+    /// # }
+    /// ```
+    pub fn declare_type(&self, name: &str, schema: Schema) {
+        self.0.migrations.declare(name, PAYLOAD, schema);
+    }
+
+    /// Declares the type of the keys of the resource called `name`, as [`declare_type`](Self::declare_type) does for its
+    /// values. The keys are those of a `LastWriterWinsMap`, or the ids of the members of a `ReplicatedSet`.
+    pub fn declare_key_type(&self, name: &str, schema: Schema) {
+        self.0.migrations.declare(name, KEY, schema);
+    }
+
     /// Returns the type information that is needed to open the resource `name`. It combines `schemas`, which describe
     /// the resource's current types, with the migrations that are registered for the resource.
     pub(crate) fn types(&self, name: &str, schemas: Vec<Option<Schema>>) -> ResourceTypes {
@@ -92,17 +130,31 @@ impl Wal {
 
     /// Returns a description of the types of a replicated value that an older release stored without type information.
     ///
-    /// The first call derives the description from `types` and logs it under `name`. Later calls return the logged
-    /// description, even if the program's types have changed. It is logged apart from the value because a single node
-    /// cannot rewrite a replicated value.
-    pub(crate) fn assumed_descriptor(&self, name: &str, types: &ResourceTypes) -> Arc<[u8]> {
-        self.0.catalog.descriptor_or_insert(name, || {
-            let descriptor = types.assumed_descriptor();
+    /// The first call takes the types that the program has declared, and logs them under `name`. Later calls return the
+    /// logged description. It is logged apart from the value because a single node cannot rewrite a replicated value.
+    ///
+    /// # Errors
+    /// Fails if no description is logged, and the program has declared no type.
+    pub(crate) fn declared_descriptor(
+        &self,
+        name: &str,
+        types: &ResourceTypes,
+    ) -> io::Result<Arc<[u8]>> {
+        let logged = self.0.catalog.with_entry(name, |entry| match entry {
+            CatalogEntry::Unclaimed(content) => content.descriptor.clone(),
+            CatalogEntry::Live(..) | CatalogEntry::Absent => None,
+        });
+        if let Some(logged) = logged {
+            return Ok(logged);
+        }
+
+        let descriptor = types.declared_descriptor()?;
+        Ok(self.0.catalog.descriptor_or_insert(name, || {
             self.0
                 .deferred
                 .push(vec![Entry::descriptor(name, &descriptor)], true);
             descriptor
-        })
+        }))
     }
 
     /// Opens the resource called `name` in this log. If it is already open, returns it with `false`. Otherwise calls

@@ -7,6 +7,9 @@
 //! The input is the stored descriptor and the [`ResourceTypes`] of the running program. If they differ, the output is a
 //! [`Converter`]. It decodes a value with the writer's schema, applies the user's migrations, and resolves the result
 //! against the reader's schema by name, as Apache Avro does.
+//!
+//! Logs of formats 2 and 4 have no descriptors, and the running program's types say nothing about the writer's: a later
+//! compiler infers other types for the same model. Such a value opens only if the program names the stored types.
 
 mod layout;
 mod outline;
@@ -47,25 +50,28 @@ pub(super) const FORMAT_2: &[u8] = &[];
 
 /// The stored description of a resource's types. Its encoding is part of the log format. If the payload has no schema,
 /// its [`Outline`] may follow. If it has a dynamic part, the model's [`Records`] may follow.
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 struct Descriptor {
     /// The version of the newest migration in the program that wrote the stored values, or 0 if that program registered
     /// no migrations. Only later migrations still need to be applied to the values.
     version: u32,
     /// The schemas of the types that the resource stores, indexed by `PAYLOAD` and `KEY`. An item is `None` if its type
-    /// has no schema.
+    /// has no schema. An empty list means that no type has a schema.
     schemas: Vec<Option<Schema>>,
 }
 
-/// Returns a copy of a resource's stored type descriptor with the schemas removed, leaving only the migration version.
-/// Returns `None` if that version is 0, because nothing is then worth keeping.
+/// Returns the descriptor for `content` after `WalConfig::migrate` has re-encoded its values as the current types.
 ///
-/// This is needed after `WalConfig::migrate` has re-encoded the stored values, because the old schemas do not describe
-/// the new bytes.
-pub(super) fn without_schemas(descriptor: &[u8]) -> Option<Arc<[u8]>> {
-    let (mut descriptor, _) = decode_prefix::<Descriptor>(descriptor)?;
+/// The old schemas do not describe the new bytes, so it has only the migration version. Returns `None` if there is
+/// neither a value nor a version.
+pub(super) fn without_schemas(content: &ResourceContent) -> Option<Arc<[u8]>> {
+    let stored = content
+        .descriptor
+        .as_deref()
+        .and_then(decode_prefix::<Descriptor>);
+    let mut descriptor = stored.map(|(stored, _)| stored).unwrap_or_default();
     descriptor.schemas.fill(None);
-    (descriptor.version > 0).then(|| encode(&descriptor).into())
+    (descriptor.version > 0 || !content.is_empty()).then(|| encode(&descriptor).into())
 }
 
 /// Returns the schema of the payload in a stored descriptor.
@@ -98,11 +104,20 @@ struct MigrationStep {
     run: Box<dyn Fn(Value) -> Result<Value, String> + Send + Sync>,
 }
 
+/// The migrations and declared types that were registered for one resource.
+#[derive(Clone, Default)]
+struct History {
+    /// The migrations, in order of version.
+    steps: Vec<Arc<MigrationStep>>,
+    /// The types of values that were stored without a descriptor, indexed by `PAYLOAD` and `KEY`.
+    declared: [Option<Schema>; 2],
+}
+
 /// The migrations that were registered with a log, and the facts that tell whether one is missing.
 #[derive(Default)]
 pub(super) struct Migrations {
-    /// The migrations of each resource, in order of version.
-    steps: Mutex<BTreeMap<String, Vec<Arc<MigrationStep>>>>,
+    /// The history of each resource.
+    histories: Mutex<BTreeMap<String, History>>,
     /// The records of the model to which each resource belongs.
     records: Mutex<BTreeMap<String, Arc<Records>>>,
 }
@@ -115,8 +130,8 @@ impl Migrations {
         version: u32,
         migration: impl Fn(Old) -> Result<New, String> + Send + Sync + 'static,
     ) -> io::Result<()> {
-        let mut all = self.steps.lock();
-        let steps = all.entry(name.to_owned()).or_default();
+        let mut all = self.histories.lock();
+        let steps = &mut all.entry(name.to_owned()).or_default().steps;
         let last = steps.last().map_or(0, |step| step.version);
         if version.checked_sub(1) != Some(last) {
             let reason = format!(
@@ -141,16 +156,22 @@ impl Migrations {
         Ok(())
     }
 
+    /// Registers the type at `index` of values without a descriptor; see [`Wal::declare_type`](super::Wal::declare_type).
+    pub(super) fn declare(&self, name: &str, index: usize, schema: Schema) {
+        let mut all = self.histories.lock();
+        all.entry(name.to_owned()).or_default().declared[index] = Some(schema);
+    }
+
     /// Returns the type information that is needed to open the resource `name`. It combines `schemas`, which describe
     /// the resource's current types, with the migrations that are registered for the resource.
     pub(super) fn types(&self, name: &str, schemas: Vec<Option<Schema>>) -> ResourceTypes {
         // The migrations of shard 0 apply to all shards.
-        let all = self.steps.lock();
-        let steps = all
+        let all = self.histories.lock();
+        let history = all
             .get(name)
             .or_else(|| all.get(shard_name::unqualify(name)?));
         let mut types =
-            ResourceTypes::with_steps(name, schemas, steps.cloned().unwrap_or_default());
+            ResourceTypes::with_history(name, schemas, history.cloned().unwrap_or_default());
 
         let records = self.records.lock().get(name).cloned();
         if let Some(records) = records.filter(|_| types.has_dynamic_part()) {
@@ -166,7 +187,8 @@ impl Migrations {
 
     /// Returns the number of migrations of all resources.
     pub(super) fn count(&self) -> usize {
-        self.steps.lock().values().map(Vec::len).sum()
+        let all = self.histories.lock();
+        all.values().map(|history| history.steps.len()).sum()
     }
 }
 
@@ -178,6 +200,7 @@ pub(crate) struct ResourceTypes {
     current: Descriptor,
     encoded: Arc<[u8]>,
     steps: Vec<Arc<MigrationStep>>,
+    declared: [Option<Schema>; 2],
     /// The outline of a payload that has no schema.
     outline: Option<Outline>,
     /// The records of the model, if the payload has a dynamic part.
@@ -188,14 +211,11 @@ impl ResourceTypes {
     /// Creates the type information for the durable resource `name`, with no migrations. `schemas` describes the types
     /// that the resource stores, and is indexed by [`PAYLOAD`] and [`KEY`].
     pub(crate) fn new(name: &str, schemas: Vec<Option<Schema>>) -> Self {
-        Self::with_steps(name, schemas, Vec::new())
+        Self::with_history(name, schemas, History::default())
     }
 
-    fn with_steps(
-        name: &str,
-        schemas: Vec<Option<Schema>>,
-        steps: Vec<Arc<MigrationStep>>,
-    ) -> Self {
+    fn with_history(name: &str, schemas: Vec<Option<Schema>>, history: History) -> Self {
+        let History { steps, declared } = history;
         let current = Descriptor {
             version: steps.last().map_or(0, |step| step.version),
             schemas,
@@ -205,6 +225,7 @@ impl ResourceTypes {
             encoded: encode(&current).into(),
             current,
             steps,
+            declared,
             outline: None,
             records: None,
         }
@@ -269,11 +290,15 @@ impl ResourceTypes {
     pub(crate) fn converter(&self, stored: Option<&[u8]>) -> io::Result<Option<Converter<'_>>> {
         let is_format_2 = stored == Some(FORMAT_2);
         let outdated = stored.and_then(|stored| self.outdated_records(stored));
-        let stored = match stored {
+        let mut stored = match stored {
             Some(stored) if *stored == *self.encoded => return Ok(None),
-            Some(FORMAT_2) | None => self.assumed(is_format_2),
+            Some(FORMAT_2) | None => self.declared(is_format_2)?,
             Some(stored) => self.read_descriptor(stored)?,
         };
+        if stored.schemas.is_empty() {
+            stored.schemas = vec![None; self.current.schemas.len()];
+        }
+
         if stored.version > self.current.version {
             return Err(self.refusal(&format!(
                 "it was written after migration {}, which this program does not register\n  help: run the newer program, or \
@@ -293,7 +318,7 @@ impl ResourceTypes {
                 .iter()
                 .zip(&self.current.schemas)
                 .all(is_unchanged);
-        // A value of format 2 may be dynamic although the assumed type is not. Only decoding can reveal that.
+        // A value of format 2 may be dynamic although the declared type is not. Only decoding can reveal that.
         let may_be_dynamic = is_format_2
             && stored.schemas[PAYLOAD]
                 .as_ref()
@@ -307,31 +332,55 @@ impl ResourceTypes {
         }))
     }
 
-    /// Returns an encoded description of the types that a stored value is assumed to have when the log has no type
-    /// information for it.
-    pub(super) fn assumed_descriptor(&self) -> Arc<[u8]> {
-        encode(&self.assumed(false)).into()
+    /// Returns the encoded descriptor for a value that was stored without one.
+    ///
+    /// # Errors
+    /// Fails if the program has not named the stored types.
+    pub(super) fn declared_descriptor(&self) -> io::Result<Arc<[u8]>> {
+        Ok(encode(&self.declared(false)?).into())
     }
 
-    /// Returns the types to assume for a value that was stored without a type descriptor.
-    ///
-    /// These are the running program's types, with one exception: if migrations are registered, the payload is assumed
-    /// to have the input type of the first migration.
-    fn assumed(&self, is_format_2: bool) -> Descriptor {
-        let mut schemas = self.current.schemas.clone();
-        if let Some(first) = self.steps.first() {
-            schemas[PAYLOAD].clone_from(&first.input);
+    /// Returns the types of a value that was stored without a descriptor, as the program has named them.
+    fn declared(&self, is_format_2: bool) -> io::Result<Descriptor> {
+        let mut schemas = Vec::new();
+        for index in 0..self.current.schemas.len() {
+            let schema = self.declared_schema(index)?;
+            schemas.push(match schema {
+                Some(schema) if is_format_2 => Some(as_in_format_2(schema)),
+                Some(_) | None => schema.cloned(),
+            });
         }
-        if is_format_2 {
-            schemas
-                .iter_mut()
-                .flatten()
-                .for_each(|schema| *schema = as_in_format_2(schema));
-        }
-        Descriptor {
+        Ok(Descriptor {
             version: 0,
             schemas,
+        })
+    }
+
+    /// Returns the declared type at `index`, or else the argument type of the first migration.
+    ///
+    /// A type without a schema is hand-written, so it does not depend on the compiler and needs no declaration.
+    fn declared_schema(&self, index: usize) -> io::Result<Option<&Schema>> {
+        if let Some(declared) = self.declared.get(index).and_then(Option::as_ref) {
+            return Ok(Some(declared));
         }
+        if let Some(first) = self.steps.first().filter(|_| index == PAYLOAD) {
+            return Ok(first.input.as_ref());
+        }
+        let Some(current) = &self.current.schemas[index] else {
+            return Ok(None);
+        };
+
+        let (part, method) = if index == KEY {
+            ("keys", "declare_key_type")
+        } else {
+            ("values", "declare_type")
+        };
+        Err(self.refusal(&format!(
+            "the log does not record the type of its {part}, as in releases 0.1.0 and 0.1.1, and they would be misread if \
+             that type has changed\n  new type: {current}\n  help: call `wal.{method}({:?}, ...)` before opening it, with the \
+             type that the writing program had; the stored value is unchanged",
+            self.name
+        )))
     }
 
     /// Returns the error to report when a stored value cannot be decoded although no change of its type was detected.
@@ -519,7 +568,7 @@ impl Converter<'_> {
     }
 
     fn corrupt(&self, index: usize) -> io::Error {
-        let help = "if the log is from before format 5, give the first migration the exact type that was stored";
+        let help = "if the log is from before format 5, give `Wal::declare_type` the exact type that was stored";
         self.describe(
             index,
             "the stored bytes are not a value of the stored type",

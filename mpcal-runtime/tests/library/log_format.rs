@@ -142,6 +142,8 @@ async fn the_encoding_of_packed_records_is_stable() {
 
     let wal = open();
     assert_eq!(wal.flushed(), 2);
+    // The record has no descriptor.
+    wal.declare_type("q", Seq::<i64>::schema().unwrap());
     let items = Durable::new(&wal, "q", Seq::<i64>::new()).unwrap().load();
     assert_eq!(items, Seq::from_iter([1, 2]));
 }

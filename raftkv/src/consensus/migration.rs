@@ -11,7 +11,7 @@ use fnv::FnvHasher;
 use mpcal_runtime::MappingMacro;
 use mpcal_runtime::atomically;
 use mpcal_runtime::resource::{Durable, DurableLog};
-use mpcal_runtime::value::{Seq, Set};
+use mpcal_runtime::value::{Schema, Seq, Set};
 use mpcal_runtime::wal::Wal;
 
 use super::members::Details;
@@ -62,6 +62,10 @@ pub(super) fn open(
     settings: &ConsensusSettings,
     constants: &Constants,
 ) -> Result<ReleasedLog> {
+    // Release 0.1.1 stored no schemas. The migrations below name the types of its other two resources.
+    wal.declare_type("term", Schema::Int);
+    wal.declare_type("vote", Schema::Int);
+
     let file = settings.clone();
     let history = constants.history;
     wal.migrate("snapshot", 1, move |old: model::Snapshot| {

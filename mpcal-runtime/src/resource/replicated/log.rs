@@ -3,6 +3,7 @@
 //! The intent record holds the durable writes of a critical section whose proposal is undecided. After a crash, the
 //! writes are applied only if the proposal turns out to have been chosen.
 
+use std::io;
 use std::sync::Arc;
 
 use futures_util::FutureExt;
@@ -105,11 +106,15 @@ impl AcceptorLog {
             .types(&format!("{}.{variable}", self.name), vec![T::schema()])
     }
 
-    /// Returns an encoded description of the type to assume for a replicated variable whose value was stored without
+    /// Returns an encoded description of the declared type of a replicated variable whose value was stored without
     /// type information. Such values were written before version 5 of the log format.
-    pub(super) fn assumed_descriptor(&self, variable: &str, types: &ResourceTypes) -> Arc<[u8]> {
+    pub(super) fn declared_descriptor(
+        &self,
+        variable: &str,
+        types: &ResourceTypes,
+    ) -> io::Result<Arc<[u8]>> {
         self.wal
-            .assumed_descriptor(&format!("{}.{variable}/assumed", self.name), types)
+            .declared_descriptor(&format!("{}.{variable}/assumed", self.name), types)
     }
 
     /// Returns the record that holds a critical section's tentative writes while the replicas decide whether the
