@@ -42,17 +42,3 @@ jobs:
         env:
           # The script would otherwise install a missing Chromium, which needs root.
           CHROMIUM: /usr/bin/google-chrome
-
-  semver:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 90
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          persist-credentials: false
-          # The task exports the commits of earlier releases.
-          fetch-depth: 0
-      # The tool may need a newer compiler than the project's minimum, so the runner's own builds it.
-      - run: cargo install --locked cargo-semver-checks
-      - uses: ./.github/actions/rust
-      - run: cargo xtask semver

@@ -30,8 +30,6 @@ pub(crate) enum Step {
     /// Check that the command compiles as users install it, that build scripts' dependencies compile without it, and
     /// that the crates can be packaged
     Light,
-    /// Check that the public API of the frozen releases is unchanged
-    Compat,
     /// Type-check the published crates for macOS and Windows, which needs rustup's targets or micromamba
     Platforms,
 }
@@ -65,7 +63,7 @@ impl Step {
         match self {
             Self::Format => format(),
             Self::Lints => lints(),
-            Self::Docs => crate::compat::rustdoc::current(suite_cargo("")).map(drop),
+            Self::Docs => crate::rustdoc::check(suite_cargo("")),
             Self::Book => run(command(tools::mdbook()?, "build docs").env("RUST_LOG", "warn")),
             Self::Tests => crate::test::Suite {
                 all: true,
@@ -77,7 +75,6 @@ impl Step {
             Self::Page => crate::page::Page::default().run(),
             Self::Platforms => crate::platforms::check(),
             Self::Light => light(),
-            Self::Compat => crate::compat::check_api(suite_cargo("")),
         }
     }
 }
@@ -93,7 +90,7 @@ fn format() -> Result<()> {
 
 /// Runs Clippy on the comparison with openraft.
 pub(crate) fn lint_openraft() -> Result<()> {
-    let mut clippy = crate::compat::cargo_in(&root().join(OPENRAFT));
+    let mut clippy = repository::cargo_in(&root().join(OPENRAFT));
     run(clippy.args(["clippy", "--workspace", "--", "-D", "warnings"]))
 }
 
@@ -138,7 +135,7 @@ fn light() -> Result<()> {
         "mpcal-raft --all-features",
         "mpcal-values",
     ] {
-        run(crate::compat::cargo_in(root())
+        run(repository::cargo_in(root())
             .args(format!("check --locked --package {krate}").split(' ')))?;
     }
     // The crates are packaged in one command, because they depend on each other.

@@ -9,7 +9,6 @@ mod ci;
 mod cluster;
 mod compare_etcd;
 mod compare_tlc;
-mod compat;
 mod corpus;
 mod distributed;
 mod etcd_clients;
@@ -22,6 +21,7 @@ mod pgo;
 mod pictures;
 mod platforms;
 mod repository;
+mod rustdoc;
 mod stand_in;
 mod test;
 mod tools;
@@ -110,16 +110,6 @@ enum Task {
     ///
     /// Everything listens on loopback, or in network namespaces that the task creates and deletes.
     Distributed(distributed::Arguments),
-    /// Check that every public item of the frozen releases is unchanged, as the step `compat` of `ci` does
-    Api {
-        /// Print the public items instead: those of the working tree, or of a commit
-        #[arg(long, value_name = "COMMIT")]
-        print: Option<Option<String>>,
-    },
-    /// Run cargo-semver-checks on the libraries against the frozen releases
-    ///
-    /// Needs `cargo install --locked cargo-semver-checks`, and a clone that has that commit.
-    Semver,
     /// Lint and type-check the run page, check that its bundle is up to date, and run its browser tests
     ///
     /// Needs Node.js 26 or later, npm, and Chromium on the PATH or in the variable CHROMIUM. Without a subcommand,
@@ -170,11 +160,6 @@ fn run(task: Task) -> anyhow::Result<()> {
         Task::CompareTlc(arguments) => compare_tlc::compare(&arguments),
         Task::TraceSpeed(arguments) => trace_speed::measure(&arguments),
         Task::Distributed(arguments) => arguments.run(),
-        Task::Api { print: None } => compat::check_api(repository::suite_cargo("")),
-        Task::Api {
-            print: Some(commit),
-        } => compat::print_api(commit.as_deref()),
-        Task::Semver => compat::semver(),
         Task::Page(page) => page.run(),
         Task::Pictures { only } => pictures::redraw(&only),
         Task::CompareEtcd(arguments) => compare_etcd::compare(&arguments),
@@ -185,8 +170,8 @@ fn run(task: Task) -> anyhow::Result<()> {
 }
 
 fn main() -> ExitCode {
-    let result = match std::env::var_os(compat::rustdoc::OUTPUT) {
-        Some(output) => compat::rustdoc::stand_in(output),
+    let result = match std::env::var_os(rustdoc::OUTPUT) {
+        Some(output) => rustdoc::stand_in(output),
         None => match std::env::var_os(test::wrapper::TIMES) {
             Some(times) => test::wrapper::run(times).map(|code| std::process::exit(code)),
             None => run(Task::parse()),

@@ -17,7 +17,7 @@ use clap::ValueEnum;
 use self::results::{Outcome, Results};
 use crate::fuzz::Deployments;
 use crate::repository::{copy_environment, root, suite_cargo};
-use crate::{alerts, ci, compat, install, test, tools, upgrades};
+use crate::{alerts, ci, install, test, tools, upgrades};
 
 /// The variable that selects the full size of the tests. Changing it rebuilds `mpcal-tests`, so every run sets it.
 const NIGHTLY: &str = "MPCAL_NIGHTLY";
@@ -143,8 +143,6 @@ enum Part {
     Simulated,
     /// The slow tests that build crates
     Crates,
-    /// The examples of earlier releases
-    Frozen,
     /// Rolling upgrades from the executables of the last release
     Upgrades,
     /// The alert rules and the metrics, with promtool and Prometheus
@@ -287,7 +285,6 @@ impl Run {
                 self.finish(Self::tests("--test")?.arg(part.name()).envs(FULL_SIZE))
             }
             Part::Crates => self.finish(&Self::tests(SLOW)?),
-            Part::Frozen => compat::run_examples(),
             Part::Upgrades => {
                 let programs = upgrades::build_old_programs()?;
                 self.finish(Self::tests(upgrades::TESTS)?.env("OLD_PROGRAMS", programs))

@@ -5,8 +5,8 @@ use std::path::Path;
 use anyhow::{Context, Result};
 use serde_json::Value;
 
-use crate::repository::{cargo, command, published, root, run, stdout};
-use crate::{compat, tools};
+use crate::repository::{cargo, cargo_in, command, published, root, run, stdout};
+use crate::tools;
 
 const TARGETS: [&str; 2] = ["x86_64-pc-windows-msvc", "aarch64-apple-darwin"];
 
@@ -18,7 +18,7 @@ const NATIVE: [&str; 2] = ["libmimalloc-sys", "ring"];
 
 /// Runs `cargo check` with all features for each target.
 pub(crate) fn check() -> Result<()> {
-    let mut check = compat::cargo_in(root());
+    let mut check = cargo_in(root());
     check.args(["check", "--locked", "--all-features", "--keep-going"]);
     check.args(published()?.iter().map(|name| format!("--package={name}")));
 

@@ -198,3 +198,19 @@ pub(crate) fn peak_bytes(process: u32) -> Option<u64> {
         .find_map(|line| line.strip_prefix("VmHWM:"))?;
     Some(field.split_whitespace().next()?.parse::<u64>().ok()? << 10)
 }
+
+/// Returns a cargo command for an unoptimized build of `workspace`. All such builds share their settings and a target
+/// directory, so they reuse each other's dependencies and leave the build of the tests alone.
+pub(crate) fn cargo_in(workspace: &Path) -> Command {
+    let mut cargo = cargo("--quiet");
+    disable_optimization(&mut cargo);
+    cargo.envs([
+        ("CARGO_PROFILE_DEV_DEBUG", "0"),
+        ("CARGO_PROFILE_DEV_LTO", "off"),
+    ]);
+    cargo
+        .current_dir(workspace)
+        .env("CARGO_TARGET_DIR", target_directory().join("unoptimized"))
+        .env("CARGO_INCREMENTAL", "0");
+    cargo
+}

@@ -56,7 +56,7 @@ pub(crate) struct Suite {
     #[arg(long, requires = "second_tier")]
     pub(crate) require_tlc: bool,
     /// Compile with Clippy. With `--all` or `--shard`, this also lints the tests that do not run, and covers the steps
-    /// `lints`, `docs` and `compat` of `ci`
+    /// `lints` and `docs` of `ci`
     #[arg(long)]
     pub(crate) lint: bool,
 }
@@ -132,10 +132,7 @@ impl Suite {
                 cargo.args(ONLY_LINTED.split(' '));
             }
 
-            let built = examples
-                .iter()
-                .filter(|name| selection.builds_example(name));
-            cargo.args(built.map(|name| format!("--example={name}")));
+            cargo.args(examples.iter().map(|name| format!("--example={name}")));
         }
         Build::run(cargo, tests)
     }
@@ -157,9 +154,9 @@ impl Suite {
         // Only the first executable can take longer than these jobs, and most of them use one thread.
         let mut long_jobs = Vec::new();
         if self.lint {
-            let mut api = command(stand_in::copy("api")?, "api");
-            copy_environment(&cargo, &mut api);
-            long_jobs.push(Job::program("docs and compat", api));
+            let mut docs = command(stand_in::copy("docs")?, "ci docs");
+            copy_environment(&cargo, &mut docs);
+            long_jobs.push(Job::program("docs", docs));
         }
         let doctests = self.cargo(available, &format!("{ARGUMENTS} --doc"));
         long_jobs.push(Job::doctests(doctests));

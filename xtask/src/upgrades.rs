@@ -3,10 +3,12 @@
 use std::fs;
 use std::path::PathBuf;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 
-use crate::compat;
-use crate::repository::{root, run};
+use crate::repository::{cargo_in, command, root, run, target_directory};
+
+/// The commit of the last release.
+const RELEASE: &str = "a6a99fdd";
 
 /// The cargo arguments that select the tests of raftkv, `mpcal-raft` and the scheduler.
 pub(crate) const TESTS: &str =
@@ -14,8 +16,7 @@ pub(crate) const TESTS: &str =
 
 /// Builds the programs of the last release, and returns their directory.
 pub(crate) fn build_old_programs() -> Result<PathBuf> {
-    let [.., release] = compat::RELEASES;
-    let sources = compat::export(release)?;
+    let sources = export(RELEASE)?;
 
     // `mpcal-raft` is a library, so the test's service becomes a program of the released crate.
     let programs = sources.join("mpcal-raft/src/bin");
@@ -27,8 +28,27 @@ pub(crate) fn build_old_programs() -> Result<PathBuf> {
 
     // Cargo cannot tell the crates of an exported commit from the current ones, so they must not share a directory.
     let target = sources.join("target");
-    run(compat::cargo_in(&sources)
+    run(cargo_in(&sources)
         .args("build --locked --bins -p raftkv -p mpcal-raft -p scheduler".split(' '))
         .env("CARGO_TARGET_DIR", &target))?;
     Ok(target.join("debug"))
+}
+
+/// Extracts a commit into the target directory, and returns the path.
+fn export(commit: &str) -> Result<PathBuf> {
+    let sources = target_directory().join("releases").join(commit);
+    let archive = sources.with_extension("tar");
+    fs::create_dir_all(&sources)?;
+
+    let archived = command("git", "archive --output")
+        .arg(&archive)
+        .arg(commit)
+        .status()?;
+    ensure!(
+        archived.success(),
+        "cannot export commit {commit}: in a shallow clone, run `git fetch --unshallow`"
+    );
+
+    run(command("tar", "-xmf").arg(&archive).arg("-C").arg(&sources))?;
+    Ok(sources)
 }

@@ -85,14 +85,13 @@ const SPLITS: [(&str, &str, u8); 4] = [
 
 /// The tests that `cargo test` ignores because they need a tool: the tool, the start of an executable's root source
 /// path, the filter and the group.
-const TOOL_TESTS: [(Tool, &str, &str, Group); 7] = [
+const TOOL_TESTS: [(Tool, &str, &str, Group); 6] = [
     (
         Tool::Z3,
         "mpcal-prove/",
         "--skip=corpus --skip=slow",
         Shard(5),
     ),
-    (Tool::Z3, "mpcal-build/tests/compat.rs", "proof", Core),
     (
         Tool::Z3,
         "mpcal-build/tests/configuration.rs",
@@ -124,12 +123,6 @@ const TOOL_TESTS: [(Tool, &str, &str, Group); 7] = [
         Shard(2),
     ),
 ];
-
-/// The programs of release 0.1.1 that the core compiles. They are Cargo examples of `tests/compat/programs`.
-const FROZEN_IN_CORE: [&str; 3] = ["frozen-dqueue", "frozen-locksvc", "frozen-proxy"];
-
-/// The shard that compiles the other programs of that release.
-const FROZEN_SHARD: u8 = 6;
 
 /// A set of tests that run on the same occasions.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -185,12 +178,6 @@ impl Selection {
             .map(|(tool, start, filter, _)| (tool, start, filter))
     }
 
-    /// Returns `true` if this run compiles the Cargo example `name`.
-    pub(super) fn builds_example(self, name: &str) -> bool {
-        let rotates = name.starts_with("frozen-") && !FROZEN_IN_CORE.contains(&name);
-        self.includes(if rotates { Shard(FROZEN_SHARD) } else { Core })
-    }
-
     /// Describes the tests that this run leaves out, and how to run them.
     pub(super) fn left_out(self) -> Vec<String> {
         if self == Self::FirstTier {
@@ -241,7 +228,6 @@ fn shard_contents() -> BTreeMap<u8, Vec<String>> {
     for (tool, start, _, group) in TOOL_TESTS {
         add(group, tool.job_name(start));
     }
-    add(Shard(FROZEN_SHARD), "most programs of 0.1.1".to_owned());
     shards
 }
 

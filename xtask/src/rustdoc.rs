@@ -1,21 +1,17 @@
-//! Rustdoc's JSON descriptions of the published libraries.
+//! The check that rustdoc has no warnings about the published libraries.
 //!
-//! `cargo doc` would check every dependency again. For the working tree, this module therefore runs `cargo test --doc`,
+//! `cargo doc` would check every dependency again. This module therefore runs `cargo test --doc`,
 //! which reuses the build of the tests, with this program in the place of rustdoc. The program passes cargo's arguments
-//! on to the real rustdoc, but asks for JSON instead of running the doctests.
+//! on to the real rustdoc, but asks for JSON, which is quicker to write than HTML, instead of running the doctests.
 
 use std::ffi::OsString;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use std::{env, fs};
 
 use anyhow::{Context, Result, ensure};
 
-use super::{cargo_in, target};
-use crate::repository::{published, run};
-
-/// The name of each library, with the file that describes it.
-pub(crate) type Files = Vec<(String, PathBuf)>;
+use crate::repository::{published, run, target_directory};
 
 /// The environment variable that makes this program act as rustdoc. Its value is the output directory.
 pub(crate) const OUTPUT: &str = "XTASK_RUSTDOC_OUTPUT";
@@ -23,9 +19,11 @@ pub(crate) const OUTPUT: &str = "XTASK_RUSTDOC_OUTPUT";
 const JSON: &str =
     "-Zunstable-options --output-format=json --document-private-items --document-hidden-items";
 
-/// Describes the libraries of the working tree, with warnings as errors. `cargo` has no arguments yet.
-pub(crate) fn current(mut cargo: Command) -> Result<Files> {
-    let output = target().join("doc");
+/// Documents the published libraries, with warnings as errors. `cargo` has no arguments yet.
+///
+/// With the environment of the last test run, this builds nothing.
+pub(crate) fn check(mut cargo: Command) -> Result<()> {
+    let output = target_directory().join("rustdoc");
     if output.exists() {
         fs::remove_dir_all(&output)?;
     }
@@ -33,38 +31,11 @@ pub(crate) fn current(mut cargo: Command) -> Result<Files> {
 
     cargo.env("RUSTDOC", crate::stand_in::copy("json")?);
     cargo.args(["test", "--workspace", "--doc", "--locked", "--quiet"]);
-    run(cargo.env(OUTPUT, &output))?;
-    Ok(files(published()?, &output))
-}
-
-/// Describes the libraries of an exported commit.
-pub(super) fn exported(workspace: &Path) -> Result<Files> {
-    let mut names = published()?;
-    names.retain(|name| workspace.join(name).is_dir());
-    let mut doc = cargo_in(workspace);
-    // Cargo cannot tell the crates of an exported commit from the current ones, so they must not share a directory.
-    doc.env("CARGO_TARGET_DIR", workspace.join("target"))
-        .env("RUSTC_BOOTSTRAP", "1");
-    doc.args(["doc", "--lib", "--no-deps", "--all-features"]);
-    doc.args(names.iter().map(|name| format!("--package={name}")));
-    run(doc.env("RUSTDOCFLAGS", format!("{JSON} --cap-lints=allow")))?;
-    Ok(files(names, &workspace.join("target/doc")))
-}
-
-fn files(names: Vec<String>, directory: &Path) -> Files {
-    let file = |name: &str| {
-        directory
-            .join(name.replace('-', "_"))
-            .with_extension("json")
-    };
-    names
-        .into_iter()
-        .map(|name| (name.clone(), file(&name)))
-        .collect()
+    run(cargo.env(OUTPUT, &output))
 }
 
 /// Returns the names of the Cargo features of the package in `directory`.
-pub(super) fn features(directory: &Path) -> Result<Vec<String>> {
+fn features(directory: &Path) -> Result<Vec<String>> {
     let manifest: toml::Table = fs::read_to_string(directory.join("Cargo.toml"))?.parse()?;
     let features = manifest.get("features").and_then(toml::Value::as_table);
     Ok(features
