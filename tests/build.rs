@@ -130,7 +130,7 @@ fn compile_template() {
 /// Compiles the released examples whose states or mapping macros the tests check.
 fn compile_examples() {
     let compile = |name: &&str| {
-        let path = format!("compat/b166118/examples/{name}/{name}.tla");
+        let path = format!("compat/b166118/models/{name}/{name}.tla");
         println!("cargo::rerun-if-changed={path}");
         let compiled = mpcal_build::Config::new().compile_file(path).unwrap();
         write(&format!("{name}.rs"), &compiled.rust);

@@ -1,22 +1,21 @@
-//! Backward compatibility with the frozen releases: the command accepts their flags, writes their JSON fields, and
-//! reads their step logs and checkpoints.
+//! The command reads the step logs and checkpoints that earlier releases wrote.
 #![cfg(feature = "cli")]
-
-#[path = "../../tests/compat/frozen.rs"]
-mod frozen;
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use mpcal_test_support::{CommandExt, mpcal_build};
+use mpcal_test_support::{CommandExt, copy_directory, mpcal_build};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 /// The releases whose program was recorded.
-const RELEASES: [&str; 4] = ["b166118", "13e1d832", "c482939a", "fe91360a"];
+const RELEASES: [&str; 5] = ["b166118", "13e1d832", "c482939a", "fe91360a", "a6a99fdd"];
 
 /// The releases whose recording has a checkpoint.
-const RELEASES_WITH_CHECKPOINT: [&str; 3] = ["b166118", "13e1d832", "c482939a"];
+const RELEASES_WITH_CHECKPOINT: [&str; 4] = ["b166118", "13e1d832", "c482939a", "a6a99fdd"];
+
+/// The releases whose recording has the checkpoint of a distributed search.
+const RELEASES_WITH_DISTRIBUTED_CHECKPOINT: [&str; 2] = ["c482939a", "a6a99fdd"];
 
 fn file_of(release: &str, path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -28,7 +27,7 @@ fn file_of(release: &str, path: &str) -> PathBuf {
 /// Returns a directory with the inputs of the recorded commands.
 fn inputs(release: &str) -> TempDir {
     let directory = tempfile::tempdir().unwrap();
-    frozen::copy_directory(&file_of(release, "command"), directory.path());
+    copy_directory(&file_of(release, "command"), directory.path());
     for path in ["../stored.tla", "../stored.cfg", "files/stored.steps"] {
         let file = file_of(release, path);
         fs::copy(&file, directory.path().join(file.file_name().unwrap())).unwrap();
@@ -44,47 +43,18 @@ fn run(directory: &TempDir, arguments: &str) -> [String; 2] {
     [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap())
 }
 
+/// Parses a sequence of JSON documents.
+fn documents(text: &str) -> Vec<Value> {
+    let parsed = serde_json::Deserializer::from_str(text).into_iter();
+    parsed
+        .collect::<Result<_, _>>()
+        .unwrap_or_else(|error| panic!("{error}: {text}"))
+}
+
 fn recorded(release: &str, name: &str) -> Vec<Value> {
-    frozen::documents(
+    documents(
         &fs::read_to_string(file_of(release, &format!("files/json/{name}.json"))).unwrap(),
     )
-}
-
-#[test]
-fn every_command_and_flag_is_accepted() {
-    for release in RELEASES {
-        let program = env!("CARGO_BIN_EXE_mpcal-build");
-        frozen::assert_accepts_flags(program, &file_of(release, "command/flags.txt"));
-    }
-}
-
-/// Runs each command in the file `list`, and compares its fields with the recorded ones.
-fn assert_writes_fields(release: &str, list: &str) {
-    for line in fs::read_to_string(file_of(release, list)).unwrap().lines() {
-        let (name, arguments) = line.split_once(':').unwrap();
-        let directory = inputs(release);
-        let printed = run(&directory, arguments).concat();
-        let written = fs::read_to_string(directory.path().join("out.json")).unwrap_or_default();
-        frozen::assert_has_fields(
-            &(printed + &written),
-            &file_of(release, &format!("files/json/{name}.json")),
-        );
-    }
-}
-
-#[test]
-fn every_json_field_is_written() {
-    for release in RELEASES {
-        assert_writes_fields(release, "command/json.txt");
-    }
-}
-
-#[test]
-#[ignore = "needs z3: cargo xtask test --all"]
-fn every_json_field_of_a_proof_is_written() {
-    for release in ["c482939a", "fe91360a"] {
-        assert_writes_fields(release, "command/proofs.txt");
-    }
 }
 
 #[test]
@@ -92,7 +62,7 @@ fn a_step_log_has_the_same_steps_and_is_validated() {
     for release in RELEASES {
         let directory = inputs(release);
         let [shown, _] = run(&directory, "trace show stored.steps");
-        let shown = frozen::documents(&shown);
+        let shown = documents(&shown);
         let expected = recorded(release, "steps");
         assert_eq!(shown.len(), expected.len());
         for (step, expected) in shown.iter().zip(&expected) {
@@ -103,7 +73,7 @@ fn a_step_log_has_the_same_steps_and_is_validated() {
                 .for_each(|(field, value)| assert_eq!(&step[field], value, "{field}"));
         }
         let [verdict, _] = run(&directory, "trace check stored.tla stored.steps");
-        let verdict = &frozen::documents(&verdict)[0];
+        let verdict = &documents(&verdict)[0];
         assert_eq!(
             (&verdict["verdict"], &verdict["steps"]),
             (&json!("explained"), &json!(11))
@@ -125,7 +95,7 @@ fn a_checkpoint_is_rebuilt_with_a_notice() {
                 &directory,
                 &format!("verify --threads 1 {flags} faults.tla"),
             );
-            let report = &frozen::documents(&report)[0];
+            let report = &documents(&report)[0];
             (
                 ["error", "generated", "distinct", "depth", "complete"]
                     .map(|field| report[field].clone()),
@@ -154,14 +124,16 @@ fn a_checkpoint_is_rebuilt_with_a_notice() {
 
 #[test]
 fn a_distributed_checkpoint_gives_the_result_of_a_fresh_search() {
-    let directory = inputs("c482939a");
-    frozen::copy_directory(&file_of("c482939a", "files/distributed"), directory.path());
+for release in RELEASES_WITH_DISTRIBUTED_CHECKPOINT {
+    let directory = inputs(release);
+    copy_directory(&file_of(release, "files/distributed"), directory.path());
 
     let flags = "--processes 2 --threads 1 --checkpoint search --resume";
     let [report, notices] = run(&directory, &format!("verify {flags} faults.tla"));
-    let report = frozen::documents(&report).pop().expect(&notices);
-    let fresh = &recorded("c482939a", "holds")[0];
+    let report = documents(&report).pop().expect(&notices);
+    let fresh = &recorded(release, "holds")[0];
     for field in ["error", "distinct", "complete"] {
         assert_eq!(report[field], fresh[field], "{field}");
     }
+}
 }

@@ -56,7 +56,7 @@ pub fn mpcal_build(arguments: &str) -> Command {
 /// Returns the directory of an example as release 0.1.1 had it. Its model defines its own mapping macros.
 #[must_use]
 pub fn released_example(name: &str) -> PathBuf {
-    root().join("tests/compat/b166118/examples").join(name)
+    root().join("tests/compat/b166118/models").join(name)
 }
 
 /// Returns the path of `name` in `tests/fixtures`.

@@ -9,7 +9,9 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use mpcal_test_support::{Cluster, CommandExt, OutputExt, Releases, command, forward_lines};
+use mpcal_test_support::{
+    Cluster, CommandExt, OutputExt, Releases, command, copy_directory, forward_lines,
+};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_scheduler");
 
@@ -266,19 +268,6 @@ fn a_backup_under_load_has_every_accepted_job() {
     jobs.finish();
 }
 
-/// Copies the directory `from`, with all that it contains, to the new directory `to`.
-fn copy_directory(from: &Path, to: &Path) {
-    fs::create_dir(to).unwrap();
-    for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
-        let target = to.join(entry.file_name());
-        if entry.path().is_dir() {
-            copy_directory(&entry.path(), &target);
-        } else {
-            fs::copy(entry.path(), target).unwrap();
-        }
-    }
-}
-
 #[test]
 fn a_copy_of_the_data_of_stopped_nodes_is_a_backup() {
     let mut jobs = Jobs::start(PROGRAM.into());
@@ -321,7 +310,7 @@ fn no_accepted_job_is_lost_in_an_upgrade_from_the_last_release() {
     };
     load(&mut jobs);
 
-    // The model's hash has changed. An old coordinator lacks the setting, so a worker that joins through it needs its own.
+    // The model's hash may have changed. An old coordinator lacks the setting, so a worker that joins through it needs its own.
     let setting = "accept_other_versions = true\n";
     fs::write(&path, format!("{setting}{file}")).unwrap();
     fs::write(jobs.cluster.path("worker.toml"), setting).unwrap();

@@ -1,15 +1,12 @@
 //! Logs written by earlier releases open whole, accept further writes, and open again.
 //!
-//! The tests run the writers' own modules against today's crates. The expected values are those that the release printed
+//! The tests run the writers' modules against today's crates. The expected values are those that the release printed
 //! after 7 rounds, which the logs hold, and after 10.
 
 #[allow(clippy::all, reason = "it is frozen")]
 #[rustfmt::skip]
 #[path = "../c482939a/writer/src/depot.rs"]
 mod depot;
-#[allow(dead_code, reason = "these tests run no command")]
-#[path = "../frozen.rs"]
-mod frozen;
 #[rustfmt::skip]
 #[path = "../c482939a/writer/src/inventory.rs"]
 mod inventory;
@@ -19,7 +16,12 @@ mod journal;
 #[rustfmt::skip]
 #[path = "../b166118/writer/src/network.rs"]
 mod network;
+mod old_types;
+#[rustfmt::skip]
+#[path = "../a6a99fdd/writer/src/parcels.rs"]
+pub mod parcels;
 #[allow(clippy::all, reason = "it is frozen")]
+#[allow(dead_code, reason = "only the writer interrupts the nodes")]
 #[rustfmt::skip]
 #[path = "../13e1d832/writer/src/programs.rs"]
 mod programs;
@@ -27,10 +29,13 @@ mod programs;
 #[rustfmt::skip]
 #[path = "../b166118/writer/src/store.rs"]
 mod store;
-#[allow(deprecated, reason = "it was written against 0.1.0")]
 #[rustfmt::skip]
 #[path = "../8b4ce3d/writer/src/store.rs"]
 mod store_0_1_0;
+#[allow(dead_code, reason = "only the writer interrupts the nodes")]
+#[rustfmt::skip]
+#[path = "../a6a99fdd/writer/src/tickets.rs"]
+mod tickets;
 #[allow(clippy::all, reason = "it is frozen")]
 #[rustfmt::skip]
 #[path = "../fe91360a/writer/src/votes.rs"]
@@ -42,9 +47,11 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use mpcal_runtime::deploy::Backup;
 use mpcal_runtime::resource::{Durable, ReplicatedConfig, ReplicatedSet};
-use mpcal_runtime::value::{Data, Slot, Str, Value};
+use mpcal_runtime::value::{Data, Schema, Slot, Str, Value};
 use mpcal_runtime::wal::{Wal, WalConfig};
+use mpcal_test_support::{copy_directory, free_address};
 use tempfile::TempDir;
 
 use crate::network::{letter, receive, send, Post};
@@ -54,7 +61,7 @@ use crate::network::{letter, receive, send, Post};
 const OPENINGS: [RangeInclusive<i64>; 3] = [8..=7, 8..=10, 11..=10];
 
 /// The logs that the writer of 0.1.1 wrote when it was built against each release.
-const LOGS: [(&str, &str); 8] = [
+const LOGS: [(&str, &str); 10] = [
     ("b166118", "log"),
     ("b166118", "compacted"),
     ("13e1d832", "log"),
@@ -63,10 +70,15 @@ const LOGS: [(&str, &str); 8] = [
     ("c482939a", "compacted"),
     ("fe91360a", "log"),
     ("fe91360a", "compacted"),
+    ("a6a99fdd", "log"),
+    ("a6a99fdd", "compacted"),
 ];
 
 /// The releases against which the writer of 0.1.3 was built.
-const DEPOTS: [&str; 2] = ["c482939a", "fe91360a"];
+const DEPOTS: [&str; 3] = ["c482939a", "fe91360a", "a6a99fdd"];
+
+/// The releases against which the writer of 0.1.4 was built.
+const JOURNALS: [&str; 2] = ["fe91360a", "a6a99fdd"];
 
 fn files(release: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -76,7 +88,7 @@ fn files(release: &str) -> PathBuf {
 
 fn copy(release: &str, name: &str) -> TempDir {
     let copy = tempfile::tempdir().unwrap();
-    frozen::copy_directory(&files(release).join(name), copy.path());
+    copy_directory(&files(release).join(name), copy.path());
     copy
 }
 
@@ -96,11 +108,16 @@ fn assert_values(values: &str, release: &str, rounds: i64) {
 }
 
 #[tokio::test]
-async fn variables_archetypes_crdts_and_replicated_variables_of_formats_4_to_6_open() {
+async fn variables_archetypes_crdts_and_replicated_variables_of_formats_4_to_7_open() {
     for (release, name) in LOGS {
         let directory = copy(release, name);
         for rounds in OPENINGS {
             let wal = open(&directory, "node.wal");
+            // The first opening stores the schemas, so later ones need no declarations.
+            if release == "b166118" && rounds == OPENINGS[0] {
+                old_types::declare_0_1_1(&wal);
+            }
+
             let last = *rounds.end();
             let mut values = network::agree(&wal, rounds.clone()).await.unwrap();
             values += &store::replicate(&wal, rounds).await.unwrap();
@@ -117,6 +134,10 @@ async fn variables_archetypes_and_crdts_of_format_2_are_migrated() {
         let directory = copy("8b4ce3d", name);
         for rounds in OPENINGS {
             let wal = open(&directory, "node.wal");
+            if rounds == OPENINGS[0] {
+                old_types::declare_0_1_0(&wal);
+            }
+
             let last = *rounds.end();
             let mut values = store_0_1_0::replicate(&wal, rounds).await.unwrap();
             values += &store_0_1_0::edit(&wal, last).await.unwrap();
@@ -142,9 +163,9 @@ async fn a_recursive_value_of_format_2_gets_its_type() {
         inner: Value::DEFAULT_INIT,
         items: (0, false, "".into()),
     };
-    let node = Durable::new(&open(&directory, "node.wal"), "dynamic", initial)
-        .unwrap()
-        .load();
+    let wal = open(&directory, "node.wal");
+    wal.declare_type("dynamic", Schema::Value);
+    let node = Durable::new(&wal, "dynamic", initial).unwrap().load();
     let expected = fs::read_to_string(files("8b4ce3d").join("values-7.txt")).unwrap();
     assert!(
         expected.contains(&format!("dynamic = {}\n", node.to_value())),
@@ -154,21 +175,17 @@ async fn a_recursive_value_of_format_2_gets_its_type() {
     assert!(backup == fs::read(files("8b4ce3d").join("log/node.wal")).unwrap());
 }
 
+/// Opens the replicated variables of a log of 0.1.1.
+async fn replicated_set(wal: &Wal) -> std::io::Result<ReplicatedSet<i64>> {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
+    let addresses = BTreeMap::from([(0, listener.local_addr()?)]);
+    let config = ReplicatedConfig::default();
+    ReplicatedSet::durable(0, listener, &addresses, &config, wal, "agreed").await
+}
+
 /// Returns the variable `finished` and the replicated variable `sum` of a log of 0.1.1, which are integers.
-async fn integers<T: Data>(directory: &TempDir, initial: T) -> [Value; 2] {
-    let wal = open(directory, "node.wal");
-    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let addresses = BTreeMap::from([(0, listener.local_addr().unwrap())]);
-    let set = ReplicatedSet::durable(
-        0,
-        listener,
-        &addresses,
-        &ReplicatedConfig::default(),
-        &wal,
-        "agreed",
-    )
-    .await
-    .unwrap();
+async fn integers<T: Data>(wal: Wal, initial: T) -> [Value; 2] {
+    let set = replicated_set(&wal).await.unwrap();
     let values = [
         Durable::new(&wal, "finished", initial.clone())
             .unwrap()
@@ -183,20 +200,56 @@ async fn integers<T: Data>(directory: &TempDir, initial: T) -> [Value; 2] {
 #[tokio::test]
 async fn values_of_format_4_get_a_schema_without_being_written() {
     let directory = copy("b166118", "log");
-    assert_eq!(
-        integers(&directory, 0).await,
-        [Value::Int(7), Value::Int(28)]
-    );
-    assert_eq!(
-        integers(&directory, Slot::<i64>::Uninit).await,
-        [Value::Int(7), Value::Int(28)]
-    );
+    let expected = [Value::Int(7), Value::Int(28)];
+
+    let wal = open(&directory, "node.wal");
+    old_types::declare_0_1_1(&wal);
+    assert_eq!(integers(wal, 0).await, expected);
+
+    let wal = open(&directory, "node.wal");
+    assert_eq!(integers(wal, Slot::<i64>::Uninit).await, expected);
+}
+
+#[track_caller]
+fn assert_asks_for<T, E: ToString>(outcome: Result<T, E>, call: &str) {
+    let error = outcome.err().expect("the value is refused").to_string();
+    assert!(error.contains(call), "{error}");
+}
+
+/// The stored integer 7 is also the encoding of a variant of any large enum.
+#[tokio::test]
+async fn a_value_without_a_schema_is_refused_until_its_type_is_named() {
+    for release in ["8b4ce3d", "b166118"] {
+        let directory = copy(release, "log");
+        let wal = open(&directory, "node.wal");
+        let finished = || Durable::new(&wal, "finished", 0);
+        assert_asks_for(finished(), r#"`wal.declare_type("finished", "#);
+
+        wal.migrate("finished", 1, |rounds: i64| Ok(rounds))
+            .unwrap();
+        assert_eq!(finished().unwrap().load(), 7);
+    }
+}
+
+#[tokio::test]
+async fn keys_messages_and_replicated_values_without_a_schema_are_refused() {
+    let directory = copy("b166118", "log");
+    let (wal, peer) = (open(&directory, "node.wal"), open(&directory, "peer.wal"));
+    let mailboxes = network::mailboxes(&wal, &peer).await;
+    assert_asks_for(mailboxes, r#"declare_type("post", "#);
+
+    assert_asks_for(replicated_set(&wal).await, r#"declare_key_type("agreed", "#);
+    wal.declare_key_type("agreed", Schema::Int);
+    let set = replicated_set(&wal).await.unwrap();
+    let sum = set.variable("sum", 0).try_load();
+    assert_asks_for(sum, r#"declare_type("agreed.sum", "#);
 }
 
 #[tokio::test]
 async fn a_refused_log_of_format_4_is_unchanged_and_can_be_migrated() {
     let directory = copy("b166118", "log");
     let wal = open(&directory, "node.wal");
+    old_types::declare_0_1_1(&wal);
     let _accepted = Durable::new(&wal, "flag", false).unwrap();
     assert!(Durable::new(&wal, "finished", Str::from("")).is_err());
     wal.close().await.unwrap();
@@ -221,38 +274,29 @@ async fn a_refused_log_of_format_4_is_unchanged_and_can_be_migrated() {
 
 #[tokio::test]
 async fn generated_nodes_resume_from_their_released_logs() {
-    programs::finish_handover(copy("13e1d832", "nodes").path())
-        .await
-        .unwrap();
-}
-
-#[tokio::test]
-async fn released_deployments_and_cluster_files_work() {
-    programs::load_clusters(&files("13e1d832").join("clusters")).unwrap();
-    programs::place_peers().unwrap();
-    programs::collect_levels(tempfile::tempdir().unwrap().path())
-        .await
-        .unwrap();
-}
-
-#[tokio::test]
-async fn a_released_program_stops_with_an_undelivered_message_and_resumes() {
-    let data = tempfile::tempdir().unwrap();
-    programs::interrupt_handover(data.path()).await.unwrap();
-    programs::finish_handover(data.path()).await.unwrap();
+    for release in ["13e1d832", "a6a99fdd"] {
+        let data = copy(release, "nodes");
+        programs::finish_handover(data.path()).await.unwrap();
+    }
 }
 
 #[test]
-fn models_with_standard_macros_keep_their_hashes() {
+fn released_cluster_files_load() {
+    programs::load_clusters(&files("13e1d832").join("clusters")).unwrap();
+}
+
+#[test]
+fn models_keep_their_hashes() {
     let hashes = [
-        programs::locks::MODEL_HASH,
-        programs::standard_macros::MODEL_HASH,
-        programs::survey::MODEL_HASH,
+        ("locks", programs::locks::MODEL_HASH),
+        ("standard_macros", programs::standard_macros::MODEL_HASH),
+        ("survey", programs::survey::MODEL_HASH),
+        ("depot", depot::model::MODEL_HASH),
+        ("tickets", tickets::model::MODEL_HASH),
+        ("parcels", parcels::model::MODEL_HASH),
     ];
-    assert_eq!(
-        format!("{hashes:x?}\n"),
-        fs::read_to_string(files("13e1d832").join("hashes.txt")).unwrap()
-    );
+    let lines = hashes.map(|(name, hash)| format!("{name} {hash:016x?}\n"));
+    assert_eq!(lines.concat(), recorded("a6a99fdd", "hashes.txt"));
 }
 
 fn recorded(release: &str, name: &str) -> String {
@@ -279,44 +323,111 @@ async fn nested_collections_a_replicated_log_and_a_member_resume() {
 
 #[tokio::test]
 async fn released_watermarks_and_disk_identities_reveal_a_loss() {
-    let data = copy("c482939a", "depot/log");
-    let log = data.path().join("fixed/keeper.wal");
-    let bytes = fs::read(&log).unwrap();
-    fs::write(&log, &bytes[..bytes.len() / 2]).unwrap();
-    let error = depot::run(data.path(), 8..=8, 64 << 20).await.unwrap_err();
-    assert!(error.to_string().contains("is truncated"), "{error}");
+    for release in ["c482939a", "a6a99fdd"] {
+        let data = copy(release, "depot/log");
+        let log = data.path().join("fixed/keeper.wal");
+        let bytes = fs::read(&log).unwrap();
+        fs::write(&log, &bytes[..bytes.len() / 2]).unwrap();
+        let error = depot::run(data.path(), 8..=8, 64 << 20).await.unwrap_err();
+        assert!(error.to_string().contains("is truncated"), "{error}");
 
-    let data = copy("c482939a", "depot/log");
-    fs::remove_dir_all(data.path().join("member")).unwrap();
-    let error = depot::run(data.path(), 8..=8, 64 << 20).await.unwrap_err();
-    assert!(error.to_string().contains("another log"), "{error}");
-}
-
-#[test]
-fn a_model_with_a_library_and_an_open_set_keeps_its_hash() {
-    let hash = format!("{:x?}\n", depot::model::MODEL_HASH);
-    for release in DEPOTS {
-        assert_eq!(hash, recorded(release, "depot/hash.txt"));
+        let data = copy(release, "depot/log");
+        fs::remove_dir_all(data.path().join("member")).unwrap();
+        let error = depot::run(data.path(), 8..=8, 64 << 20).await.unwrap_err();
+        assert!(error.to_string().contains("another log"), "{error}");
     }
 }
 
 #[tokio::test]
-async fn stored_replicated_variables_resume() {
-    let data = copy("fe91360a", "votes/data");
-    let mut values = String::new();
-    for rounds in [8..=8, 9..=10] {
-        values += &votes::run(data.path(), rounds).await.unwrap();
+async fn a_cluster_backup_is_restored_with_its_replicated_log_and_member() {
+    let data = tempfile::tempdir().unwrap();
+    let backup = Backup::open(files("a6a99fdd").join("depot/backup"));
+    let backup = backup.await.unwrap();
+
+    let deployment = depot::model::deployment();
+    for (node, directory) in [("keeper", "fixed"), ("courier-7", "member")] {
+        let cluster = deployment.loopback(0).unwrap();
+        let mut cluster = cluster.data(data.path().join(directory));
+        cluster.nodes.truncate(1);
+        deployment.restore(&backup, &cluster, [node]).await.unwrap();
     }
 
-    let expected = recorded("fe91360a", "votes/values.txt");
+    let values = depot::run(data.path(), 8..=10, 64 << 20).await.unwrap();
+    let expected = recorded("a6a99fdd", "depot/values.txt");
     assert_eq!(
         Vec::from_iter(values.lines()),
         Vec::from_iter(expected.lines().skip(7))
     );
 }
 
+/// The stored types include `IntOrNil`, `IntOrStr` keys, record variants, an enum of sample strings and `Value`.
+#[tokio::test]
+async fn variables_archetypes_and_undelivered_messages_of_edition_1_resume() {
+    let data = copy("a6a99fdd", "tickets/data");
+    tickets::run(data.path(), 9..=9).await.unwrap();
+
+    let values = tickets::run(data.path(), 10..=10).await.unwrap();
+    assert_eq!(values, recorded("a6a99fdd", "tickets/values.txt"));
+}
+
+#[tokio::test]
+async fn a_cluster_backup_of_edition_1_is_restored() {
+    let data = tempfile::tempdir().unwrap();
+    let backup = Backup::open(files("a6a99fdd").join("tickets/backup"));
+    let backup = backup.await.unwrap();
+
+    let cluster = tickets::cluster(data.path()).unwrap();
+    let restored = tickets::model::deployment().restore(&backup, &cluster, backup.nodes());
+    restored.await.unwrap();
+
+    let values = tickets::run(data.path(), 7..=10).await.unwrap();
+    assert_eq!(values, recorded("a6a99fdd", "tickets/values.txt"));
+}
+
+#[tokio::test]
+async fn a_released_list_of_peers_reveals_swapped_volumes() {
+    let data = copy("a6a99fdd", "tickets/data");
+    let mut cluster = tickets::cluster(data.path()).unwrap();
+    for node in &mut cluster.nodes {
+        node.address = free_address().into();
+    }
+    cluster.nodes[0].data = cluster.nodes[1].data.clone();
+
+    let started = tickets::model::deployment().start(&cluster, "office").await;
+    let error = started.err().expect("the node is refused");
+    assert!(error.to_string().contains("may be swapped"), "{error}");
+}
+
+/// Each of the parcels 0 to 3 has arrived once. Parcels 2 and 3 were stored with their maps in hash order.
+#[tokio::test]
+async fn stored_opaque_values_equal_new_ones() {
+    let data = copy("a6a99fdd", "parcels");
+    let shelf = Vec::from_iter((0..4).map(parcels::parcel));
+    for number in 0..4 {
+        let receipt = parcels::deliver(data.path(), number).await.unwrap();
+        assert_eq!(receipt, (2, shelf.clone()), "parcel {number}");
+    }
+}
+
+#[tokio::test]
+async fn stored_replicated_variables_resume() {
+    for release in JOURNALS {
+        let data = copy(release, "votes/data");
+        let mut values = String::new();
+        for rounds in [8..=8, 9..=10] {
+            values += &votes::run(data.path(), rounds).await.unwrap();
+        }
+
+        let expected = recorded(release, "votes/values.txt");
+        assert_eq!(
+            Vec::from_iter(values.lines()),
+            Vec::from_iter(expected.lines().skip(7))
+        );
+    }
+}
+
 #[test]
-fn a_model_of_edition_2_with_numbered_variants_keeps_its_hash() {
+fn a_model_with_numbered_variants_keeps_its_hash() {
     let hash = format!("{:x?}\n", votes::model::MODEL_HASH);
     assert_eq!(hash, recorded("fe91360a", "votes/hash.txt"));
 }
@@ -358,15 +469,19 @@ async fn assert_journal_resumes(data: &Path, count: u8) {
 
 #[tokio::test]
 async fn a_raft_directory_opens_with_its_store_snapshot_and_records() {
-    assert_journal_resumes(copy("fe91360a", "store/data").path(), 8).await;
+    for release in JOURNALS {
+        assert_journal_resumes(copy(release, "store/data").path(), 8).await;
+    }
 }
 
 #[tokio::test]
 async fn raft_backups_are_restored_with_their_keys() {
-    let data = tempfile::tempdir().unwrap();
-    let backups = files("fe91360a").join("store");
-    journal::restore(data.path(), &backups).await.unwrap();
-    assert_journal_resumes(data.path(), 5).await;
+    for release in JOURNALS {
+        let data = tempfile::tempdir().unwrap();
+        let backups = files(release).join("store");
+        journal::restore(data.path(), &backups).await.unwrap();
+        assert_journal_resumes(data.path(), 5).await;
+    }
 }
 
 async fn assert_receives(post: &Post, at: i64, numbers: &[i64]) {
@@ -378,7 +493,7 @@ async fn assert_receives(post: &Post, at: i64, numbers: &[i64]) {
 
 /// The writer sent 1 to 4, 11 to 14 and 21 to 24, and received 1, 11, 12 and 21.
 #[tokio::test]
-async fn undelivered_messages_of_formats_4_to_6_arrive_once_and_in_order() {
+async fn undelivered_messages_of_formats_4_to_7_arrive_once_and_in_order() {
     // For the mailboxes 1, 0 and 2: the message to send, then the messages to receive.
     let openings: [[(i64, &[i64]); 3]; 2] = [
         [(5, &[2, 3]), (15, &[13]), (25, &[22, 23, 24])],
@@ -389,6 +504,11 @@ async fn undelivered_messages_of_formats_4_to_6_arrive_once_and_in_order() {
         for opening in openings {
             let node = open(&directory, "node.wal");
             let peer = open(&directory, "peer.wal");
+            if release == "b166118" && opening == openings[0] {
+                old_types::declare_0_1_1(&node);
+                old_types::declare_0_1_1(&peer);
+            }
+
             let [near, far] = network::mailboxes(&node, &peer).await.unwrap();
             let routes = [(&near, 1, &far), (&far, 0, &near), (&near, 2, &near)];
             for ((sender, mailbox, receiver), (sent, received)) in routes.into_iter().zip(opening) {

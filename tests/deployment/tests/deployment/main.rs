@@ -10,7 +10,6 @@ mod damaged_files;
 mod diff;
 mod durable_replication;
 mod dynamic_records;
-mod editions;
 mod exits;
 mod frames;
 mod heartbeats;

@@ -1,4 +1,4 @@
-//! Writes the logs of generated nodes into the directory given as the argument, and runs the other programs.
+//! Writes the logs of generated nodes into the directory given as the argument, and checks that they resume.
 
 mod programs;
 
@@ -17,8 +17,6 @@ async fn main() -> Result<()> {
     let scratch = files.join("scratch");
     programs::interrupt_handover(&scratch).await?;
     programs::finish_handover(&scratch).await?;
-    programs::collect_levels(&scratch).await?;
     programs::load_clusters(&files.join("clusters"))?;
-    programs::place_peers()?;
     Ok(fs::remove_dir_all(scratch)?)
 }

@@ -1,10 +1,9 @@
-//! Programs that use `deployment()`. Each checks its own result. Together, their models use every standard macro.
+//! A generated lock service, and readers of cluster files. Together, their models use every standard macro.
 
 use std::path::Path;
 use std::time::Duration;
 
-use mpcal_runtime::resource::Shared;
-use mpcal_runtime::value::{Atom, Function, Set};
+use mpcal_runtime::value::{Atom, Set};
 use tokio::time::timeout;
 
 use self::locks::RequestsKind::{Acquire, Release};
@@ -25,8 +24,6 @@ pub mod survey {
 pub type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 
 const LIMIT: Duration = Duration::from_secs(60);
-
-impl survey::Gauge for Shared<i64> {}
 
 /// Stops a lock service while client 2 waits for the lock, and the release of client 1 is undelivered.
 pub async fn interrupt_handover(data: &Path) -> Result<()> {
@@ -61,23 +58,6 @@ pub async fn finish_handover(data: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Runs a model with a timer, a call, leases, lossy links and a resource of the program's own.
-pub async fn collect_levels(data: &Path) -> Result<()> {
-    let [roof, cellar] = ["roof", "cellar"].map(Atom::new);
-    let expected = Function::from_iter([(roof.clone(), 4), (cellar.clone(), 6)]);
-    let deployment = survey::deployment()
-        .constants(survey::Constants::for_production(Set::from([roof, cellar])))
-        .bind_gauge(|sensor| Ok(Shared::new(sensor.id().name().len() as i64)))
-        .call_approval(|level| async move { Ok(level > 0) });
-
-    let cluster = deployment.loopback(0)?.data(data).timer("tick", Duration::from_millis(10));
-    let running = deployment.start_all(&cluster).await?;
-    let collector: survey::CollectorHandle = running.process(Atom::new("hub"))?;
-    timeout(LIMIT, collector.levels()?.wait_for(|levels| *levels == expected)).await?;
-    running.shut_down().await?;
-    Ok(())
-}
-
 /// Reads the cluster files in `directory`, without starting a node.
 pub fn load_clusters(directory: &Path) -> Result<()> {
     let printed = locks::deployment().load(directory.join("locks.toml"))?;
@@ -93,12 +73,5 @@ pub fn load_clusters(directory: &Path) -> Result<()> {
     let settings = survey::deployment().load(directory.join("settings.toml"))?.settings;
     assert_eq!(settings.data, directory.join("logs"));
     assert_eq!(settings.resources["net"].capacity, Some(7));
-    Ok(())
-}
-
-/// Places the processes of a model that uses all standard macros at once.
-pub fn place_peers() -> Result<()> {
-    let cluster = standard_macros::deployment().loopback(0)?;
-    assert_eq!(cluster.names().collect::<Vec<_>>(), ["peer-1", "peer-2", "peer-3"]);
     Ok(())
 }

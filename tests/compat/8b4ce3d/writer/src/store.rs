@@ -32,12 +32,13 @@ pub async fn edit(wal: &Wal, rounds: i64) -> Result<String> {
     macro_rules! run {
         ($($name:ident),*) => {
             $(let $name = Durable::new(wal, stringify!($name), initial.$name.load())?;)*
-            let editor = model::Editor::builder(1, &constants).limit(Shared::new(rounds)).finished(finished.clone());
             // 8b4ce3d panics when it encodes a set, so no log of format 2 holds one.
-            let editor = editor.account(initial.account.clone());
-            let editor = editor.members(initial.members.clone()).phases(initial.phases.clone());
-            let editor = editor.tree(initial.tree.clone());
-            let editor = editor.journal(journal.clone())$(.$name($name.clone()))*.build()?;
+            let parameters = model::EditorParameters {
+                account: initial.account.clone(), members: initial.members.clone(), phases: initial.phases.clone(),
+                tree: initial.tree.clone(), limit: Shared::new(rounds), finished: finished.clone(),
+                journal: journal.clone(), $($name: $name.clone()),*
+            };
+            let editor = model::Editor::new(1, &constants, parameters)?;
             node.spawn_durable(editor, wal, "editor")?;
             let done = async {
                 while finished.load() < rounds {

@@ -49,7 +49,7 @@ async fn place(agent: &AgentHandle, rounds: RangeInclusive<i64>) -> Result<(), B
 pub async fn interrupt(data: &Path, backup: &Path) -> Result<(), BoxError> {
     let deployment = model::deployment();
     let mut running = deployment.start_all(&cluster(data)?).await?;
-    let agent: AgentHandle = running.process(Atom::new("web").to_value())?;
+    let agent: AgentHandle = running.process(Atom::new("web"))?;
     let summary = running.process::<OfficeHandle>(0)?.summary()?;
 
     place(&agent, 1..=6).await?;
@@ -67,7 +67,7 @@ pub async fn interrupt(data: &Path, backup: &Path) -> Result<(), BoxError> {
 /// Runs `rounds` on the nodes in `data`, and returns the office's stored values after each round so far.
 pub async fn run(data: &Path, rounds: RangeInclusive<i64>) -> Result<String, BoxError> {
     let running = model::deployment().start_all(&cluster(data)?).await?;
-    let agent: AgentHandle = running.process(Atom::new("web").to_value())?;
+    let agent: AgentHandle = running.process(Atom::new("web"))?;
     let summary = running.process::<OfficeHandle>(0)?.summary()?;
 
     let last = usize::try_from(*rounds.end())?;

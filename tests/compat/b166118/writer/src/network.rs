@@ -7,7 +7,7 @@ use mpcal_runtime::conformance::commit;
 use mpcal_runtime::resource::{Durable, MailboxConfig, Mailboxes, ReplicatedConfig, ReplicatedSet};
 use mpcal_runtime::value::{Data, Seq, Str};
 use mpcal_runtime::wal::Wal;
-use mpcal_runtime::{Abort, MappingMacro, Section, Step};
+use mpcal_runtime::{Abort, MappingMacro, Section, StepResult};
 use tokio::net::TcpListener;
 
 use crate::store::Result;
@@ -64,7 +64,7 @@ pub async fn agree(wal: &Wal, rounds: impl Iterator<Item = i64>) -> Result<Strin
 }
 
 /// Runs a critical section until it commits, for at least 20 seconds.
-async fn retry<T>(mut section: impl FnMut(&mut Section) -> Step<T>) -> Result<T> {
+async fn retry<T>(mut section: impl FnMut(&mut Section) -> StepResult<T>) -> Result<T> {
     for _ in 0..10_000 {
         match commit(&mut section).await {
             Ok(value) => return Ok(value),

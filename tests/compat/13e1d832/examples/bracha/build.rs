@@ -1,5 +1,0 @@
-//! Compiles `bracha.tla` to Rust.
-
-fn main() {
-    mpcal_build::build("bracha.tla");
-}

@@ -1,5 +1,0 @@
-//! Compiles `echo.tla` to Rust.
-
-fn main() {
-    mpcal_build::build("echo.tla");
-}

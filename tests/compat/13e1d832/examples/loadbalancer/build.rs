@@ -1,5 +1,0 @@
-//! Compiles `loadbalancer.tla` to Rust.
-
-fn main() {
-    mpcal_build::build("loadbalancer.tla");
-}

@@ -1,5 +1,0 @@
-//! Compiles `replicatedkv.tla` to Rust.
-
-fn main() {
-    mpcal_build::build("replicatedkv.tla");
-}

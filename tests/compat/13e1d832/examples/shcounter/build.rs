@@ -1,5 +1,0 @@
-//! Compiles `shcounter.tla` to Rust.
-
-fn main() {
-    mpcal_build::build("shcounter.tla");
-}

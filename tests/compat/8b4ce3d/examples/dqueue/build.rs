@@ -1,5 +1,0 @@
-//! Compiles the model.
-
-fn main() {
-    mpcal_build::compile("dqueue.tla").unwrap();
-}

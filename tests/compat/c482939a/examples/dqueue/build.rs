@@ -1,5 +1,0 @@
-//! Compiles `dqueue.tla` to Rust.
-
-fn main() {
-    mpcal_build::build("dqueue.tla");
-}

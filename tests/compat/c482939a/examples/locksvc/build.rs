@@ -1,5 +1,0 @@
-//! Compiles `locksvc.tla` to Rust.
-
-fn main() {
-    mpcal_build::build("locksvc.tla");
-}

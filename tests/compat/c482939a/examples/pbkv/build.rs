@@ -1,5 +1,0 @@
-//! Compiles `pbkv.tla` to Rust.
-
-fn main() {
-    mpcal_build::build("pbkv.tla");
-}

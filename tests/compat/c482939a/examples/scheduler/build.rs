@@ -1,5 +1,0 @@
-//! Compiles `scheduler.tla` to Rust.
-
-fn main() {
-    mpcal_build::build("scheduler.tla");
-}

@@ -1,5 +1,0 @@
-//! Compiles `simplex.tla` to Rust.
-
-fn main() {
-    mpcal_build::build("simplex.tla");
-}
