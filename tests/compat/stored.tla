@@ -1,7 +1,6 @@
 ---- MODULE stored ----
 \* The model whose variables the released writers stored. Each round changes a variable of every kind of type.
 \* The stored files depend on this text: do not edit it.
-\* @edition: 2;
 EXTENDS Integers, Sequences, FiniteSets, TLC
 CONSTANT Nil
 

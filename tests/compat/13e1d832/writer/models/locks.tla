@@ -1,6 +1,5 @@
 ------------------------------- MODULE locks -------------------------------
 \* A lock service that survives crashes. The server grants the lock in order of arrival.
-\* @edition: 2;
 EXTENDS Naturals, Sequences, FiniteSets
 
 CONSTANTS NumClients, MaxRequests

@@ -1,6 +1,5 @@
 --------------------------- MODULE standard_macros ---------------------------
 \* Reads and writes through every standard mapping macro, from which the refinement tests draw their cases.
-\* @edition: 2;
 EXTENDS Naturals, Sequences, TLC
 
 CONSTANT Budget

@@ -1,6 +1,5 @@
 ------------------------------- MODULE survey -------------------------------
 \* A model with every kind of binding. A collector polls the sensors, and keeps the readings that a service approves.
-\* @edition: 2;
 EXTENDS Naturals, Sequences, FiniteSets, TLC
 
 CONSTANTS Sensors, Hub, Watch, MaxFaults

@@ -1,6 +1,5 @@
 ---- MODULE parcels ----
 \* A desk that stores opaque values as the elements of a set, the keys of a function and the items of a sequence.
-\* @edition: 2;
 \* @crashes: 0;
 EXTENDS Naturals, Sequences, TLC
 

@@ -1,7 +1,6 @@
 ---- MODULE tickets ----
 \* Release 0.1.5 compiled this model in edition 1, where its constants, variables and messages had other types.
 \* @crashes: 0;
-\* @edition: 2;
 EXTENDS Naturals, Sequences, TLC
 
 CONSTANTS Nil, Null, Agents

@@ -1,7 +1,6 @@
 ---- MODULE depot ----
 \* Each request changes nested collections in a durable archetype, which replies with all that it stores.
 \* @crashes: 0;
-\* @edition: 2;
 EXTENDS Integers, Sequences, TLC
 
 CONSTANTS
