@@ -454,4 +454,7 @@ fn a_node_evaluates_an_inherited_assumption_unless_that_changes_a_type() {
     assert!(assuming.contains("rt::assume(self.n > 2"), "{assuming}");
     assert!(assuming.contains("rt::assume_configured("), "{assuming}");
     assert_eq!(declarations(&assuming), declarations(&rust("")));
+
+    let named = rust("THEOREM IsLarge == N > 7\nASSUME IsLarge");
+    assert!(named.contains("rt::assume_configured("), "{named}");
 }

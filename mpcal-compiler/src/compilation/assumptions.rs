@@ -48,17 +48,19 @@ impl Compilation {
             (diagnostics.len() == out.len() && self.type_summary(&typed) == expected)
                 .then_some(typed)
         };
-        if let Some(typed) = adopt(&candidates) {
-            return Some(typed);
-        }
 
+        // Bisection finds the few candidates that change a type without one inference for each of the others.
         let mut typed = own;
-        let mut adopted = Vec::new();
-        for candidate in candidates {
-            adopted.push(candidate);
-            match adopt(&adopted) {
-                Some(more) => typed = more,
-                None => _ = adopted.pop(),
+        let mut adopted: Vec<&Expr> = Vec::new();
+        let mut groups: Vec<&[&Expr]> = vec![&candidates];
+        while let Some(group) = groups.pop() {
+            let extended = [adopted.as_slice(), group].concat();
+            if let Some(more) = adopt(&extended) {
+                typed = more;
+                adopted = extended;
+            } else if group.len() > 1 {
+                let (first, second) = group.split_at(group.len() / 2);
+                groups.extend([second, first]);
             }
         }
         Some(typed)
@@ -78,12 +80,11 @@ impl Compilation {
     }
 }
 
-/// Returns `true` if `assumption` mentions a constant, and nothing that only the checker can evaluate.
+/// Returns `true` if `assumption` mentions a constant, and no operator that only the checker has.
 fn is_candidate(model: &Model, assumption: &Expr) -> bool {
     let mut needs_checker = false;
     production::walk(model, vec![assumption], &mut |e, pending| {
-        needs_checker |= matches!(e.kind, ExprKind::Opaque(..))
-            || matches!(e.kind, ExprKind::Builtin(op, _) if op.id == Op::CheckerOnly);
+        needs_checker |= matches!(e.kind, ExprKind::Builtin(op, _) if op.id == Op::CheckerOnly);
         e.each_child(&mut |child| pending.push(child));
     });
     !needs_checker && !production::constants_of(model, vec![assumption]).is_empty()

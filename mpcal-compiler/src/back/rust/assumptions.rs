@@ -58,7 +58,7 @@ impl Emitter<'_> {
 
         let mut tests = Vec::new();
         for (part, is_typed) in parts {
-            let mentioned = self.mentioned_constants(part);
+            let mentioned = production::constants_of(model, vec![part]);
             let checker_only: Vec<_> = fields
                 .iter()
                 .filter(|field| mentioned.contains(&field.id) && !is_used(field.id))
@@ -121,41 +121,27 @@ impl Emitter<'_> {
         self.report(error);
     }
 
-    /// Returns the constants that `assumption` may mention, directly or through operators.
-    fn mentioned_constants(&self, assumption: &Expr) -> BTreeSet<ConstantId> {
+    /// Returns the constants on which `assumption` may depend. These are all constants if the compiler has only the text
+    /// of some part, such as the name of a theorem.
+    fn relevant_constants(&self, assumption: &Expr) -> BTreeSet<ConstantId> {
         let model = self.written.0;
-        let all = || (0..).map(ConstantId).zip(&model.constants);
-
-        let mut found = production::constants_of(model, vec![assumption]);
+        let mut is_opaque = false;
         production::walk(model, vec![assumption], &mut |e, pending| {
+            is_opaque |= matches!(e.kind, ExprKind::Opaque(..));
             e.each_child(&mut |child| pending.push(child));
-            let ExprKind::Opaque(..) = e.kind else {
-                return;
-            };
-
-            // Nothing but the text is left of this expression.
-            let text = self.source.slice(e.span);
-            let words: Vec<_> = text
-                .split(|c: char| !c.is_alphanumeric() && c != '_')
-                .collect();
-            let named = all().filter(|(_, constant)| words.contains(&&*constant.name));
-            found.extend(named.map(|(id, _)| id));
-            let operators = model
-                .operators
-                .iter()
-                .filter(|it| words.contains(&&*it.name));
-            found.extend(production::constants_of(
-                model,
-                operators.map(|it| &it.body).collect(),
-            ));
         });
-        found
+
+        if is_opaque {
+            (0..).map(ConstantId).take(model.constants.len()).collect()
+        } else {
+            production::constants_of(model, vec![assumption])
+        }
     }
 
-    /// Generates a test for each of `fields` that `assumption` mentions, which accepts only the configured value.
+    /// Generates a test for each of `fields` that `assumption` depends on, which accepts only the configured value.
     fn pins(&self, assumption: &Expr, fields: &[ConstantField<'_>]) -> Vec<TokenStream> {
         let model = self.written.0;
-        let mut pinned = self.mentioned_constants(assumption);
+        let mut pinned = self.relevant_constants(assumption);
 
         // The configured value of `C <- Op` depends on the constants that `Op` mentions.
         let mut pending: Vec<_> = pinned.iter().copied().collect();
