@@ -21,7 +21,7 @@ use std::ops::Deref;
 use mpcal_runtime::value::opaque::buffered_fields::{self, Histogram};
 pub(crate) use mpcal_runtime::value::opaque::fingerprint::Fingerprint;
 use mpcal_runtime::value::opaque::tree::Tree;
-use mpcal_runtime::value::opaque::{extended, unknown_fields};
+use mpcal_runtime::value::opaque::{extended, sort_hash_tables, unknown_fields};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize};
 
@@ -81,6 +81,16 @@ pub(crate) fn encode_checked<T: Serialize + DeserializeOwned>(
 ) -> Result<(Encoded, Encoding), String> {
     let (bytes, encoding) = encode_checked_into(value, || Vec::with_capacity(INITIAL_CAPACITY))?;
     Ok((bytes.into(), encoding))
+}
+
+/// Encodes `value` like [`encode_checked`], but gives equal hash tables the same bytes, and thus the same [`digest()`].
+pub(crate) fn encode_sorted<T: Serialize + DeserializeOwned>(
+    value: &T,
+) -> Result<(Encoded, Encoding), String> {
+    let (unsorted, encoding) = encode_checked(value)?;
+    let sorted = sort_hash_tables(value, &unsorted)
+        .map_err(|error| format!("cannot be encoded: {error}"))?;
+    Ok((sorted.into(), encoding))
 }
 
 fn encode_checked_into<T: Serialize + DeserializeOwned, B: Write + Deref<Target = [u8]>>(

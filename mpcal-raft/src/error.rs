@@ -48,8 +48,9 @@ pub enum Error {
     OutputDiscarded,
     /// A call of [`propose_once`](crate::Replica::propose_once) has used the key of another command.
     #[error(
-        "another command has taken effect under this idempotency key, and this one has had no effect: give each \
-         operation its own key, and retry with the unchanged command"
+        "a command that serializes differently has already taken effect under this idempotency key, and this call has \
+         had no effect: give each operation its own key. If this is a retry after an upgrade has changed the command's \
+         type, the operation is done, so do not repeat it under a new key"
     )]
     KeyReused,
     /// The node has been shut down.

@@ -66,15 +66,20 @@ impl<S: Replicated> Replica<S> {
     /// # Errors
     /// Fails like `propose`. Also fails, without effect, with [`Error::OutputDiscarded`] if the earlier output is gone,
     /// and with [`Error::KeyReused`] if the earlier command was another. Two commands are the same if they serialize
-    /// alike, apart from the order of a map's entries. A `HashSet` that is built again does not, so use a `BTreeSet`.
+    /// alike, apart from the order within hash tables. A program whose command has gained a field thus gets `KeyReused`
+    /// for a retry of the earlier program's call.
     pub async fn propose_once(&self, key: u128, command: S::Command) -> Result<S::Output> {
         self.propose_keyed(Some(key), command).await
     }
 
     async fn propose_keyed(&self, key: Option<u128>, command: S::Command) -> Result<S::Output> {
         let version = S::required_version(&command);
-        let (command, encoding) = codec::encode_checked(&command)
-            .map_err(|reason| Error::Invalid(format!("the command {reason}")))?;
+        let encoded = match key {
+            Some(_) => codec::encode_sorted(&command),
+            None => codec::encode_checked(&command),
+        };
+        let (command, encoding) =
+            encoded.map_err(|reason| Error::Invalid(format!("the command {reason}")))?;
         if command.len() > MAX_COMMAND_BYTES {
             return Err(Error::Invalid(format!(
                 "the command has {} bytes, but the limit is {MAX_COMMAND_BYTES}",

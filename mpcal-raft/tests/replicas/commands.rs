@@ -87,6 +87,31 @@ async fn a_key_outlasts_its_output_and_belongs_to_one_command() {
     }
 }
 
+/// The number of ids that all commands have named.
+#[derive(Default, Serialize, Deserialize)]
+struct IdCount(usize);
+
+impl StateMachine for IdCount {
+    type Command = HashSet<u32>;
+    type Output = usize;
+
+    fn apply(&mut self, ids: HashSet<u32>) -> usize {
+        self.0 += ids.len();
+        self.0
+    }
+}
+
+#[tokio::test]
+async fn a_retry_may_build_its_hash_set_again() {
+    let data = tempfile::tempdir().unwrap();
+    let replica = Replica::<IdCount>::start(Config::single(data.path()))
+        .await
+        .unwrap();
+    for _ in 0..3 {
+        assert_eq!(replica.propose_once(1, (0..50).collect()).await, Ok(50));
+    }
+}
+
 #[tokio::test]
 async fn a_node_with_another_secret_gets_no_answers() {
     let cluster = Cluster::new(3);

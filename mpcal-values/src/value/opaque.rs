@@ -39,6 +39,8 @@ use std::sync::Arc;
 pub use bytes::Bytes;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
+#[doc(hidden)]
+pub use self::canonical::sort_hash_tables;
 pub use self::codec::{Codec, MessagePack, Raw};
 use self::content::{Content, Encoding};
 use self::name::{Encoded, NameVisitor, Parts};

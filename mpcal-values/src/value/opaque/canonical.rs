@@ -63,6 +63,14 @@ impl Layout {
     }
 }
 
+/// Encodes `value` in the layout of its earlier encoding `unsorted`, but with sorted hash tables.
+///
+/// # Errors
+/// Returns the reason why the value cannot be serialized.
+pub fn sort_hash_tables(value: &impl Serialize, unsorted: &[u8]) -> Result<Vec<u8>, String> {
+    Layout::of(unsorted).bytes(value, unsorted.len())
+}
+
 /// Decodes bytes whose depth has been checked, and observes which fields the type ignores.
 fn read<T: DeserializeOwned>(encoded: &[u8]) -> Result<(T, Findings), String> {
     match encoded.strip_prefix(&extended::PREFIX) {
