@@ -15,6 +15,7 @@
 //! - With a log, committed updates survive a crash, and an update is sent to peers only once it is durable. Without a
 //!   log, a crash loses the updates that no peer has received.
 
+mod equal_keys;
 mod gossip;
 mod lattice;
 mod recording;

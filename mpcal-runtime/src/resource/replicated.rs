@@ -559,10 +559,11 @@ impl<K: Data, T: Data> Replicated<K, T> {
         let declared = log
             .map(|log| log.declared_descriptor(&self.name, &self.types))
             .transpose()?;
-        match self.types.converter(descriptor.or(declared.as_deref()))? {
+        let converter = self.types.converter(descriptor.or(declared.as_deref()))?;
+        self.types.revised(|| match converter {
             Some(converter) => converter.whole(bytes, &self.initial),
             None => decode(bytes).ok_or_else(|| self.types.undecodable()),
-        }
+        })
     }
 }
 

@@ -245,6 +245,7 @@ impl CausalContext {
 pub struct AddWinsSet<T: Data> {
     /// The elements of the set. Each maps to the unique ids of the insertions that added it. Removing an element drops
     /// the ids that the removing replica has seen.
+    #[serde(deserialize_with = "super::equal_keys::unite")]
     elements: BTreeMap<T, BTreeSet<Dot>>,
     seen: CausalContext,
 }
@@ -327,6 +328,7 @@ type Stamp = (u64, ReplicaId);
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub struct LastWriterWinsMap<K: Data, V: Data> {
+    #[serde(deserialize_with = "super::equal_keys::keep_greatest")]
     entries: BTreeMap<K, (Stamp, Option<V>)>,
     /// The highest Lamport clock value that this state has seen.
     clock: u64,
