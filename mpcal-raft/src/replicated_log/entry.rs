@@ -91,10 +91,10 @@ impl EntryTypes {
         }
     }
 
-    /// Returns `true` if the process can read `entry` as it is.
+    /// Returns `true` if the process can read `entry` as it is. Equal schemas do not prove that, because they omit the
+    /// types of opaque values.
     pub(super) fn fits(&self, entry: &Entry) -> bool {
-        let is_same_type = self.write_schema == self.read_schema && entry.schema == self.write_id;
-        (is_same_type && entry.schema.is_some()) || (self.check_readable)(&entry.value).is_ok()
+        (self.check_readable)(&entry.value).is_ok()
     }
 
     /// Converts `value`, whose writer has the encoded `schema`, like a message.
