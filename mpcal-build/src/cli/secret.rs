@@ -1,6 +1,6 @@
 //! The secret with which the nodes of a cluster authenticate each other, as `init` and `run` generate it.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::Path;
 
@@ -29,5 +29,8 @@ fn write_new(path: &Path) -> io::Result<()> {
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
     let mut file = options.write(true).create_new(true).open(path)?;
-    writeln!(file, "{digits}")
+
+    // A partial file would pass for a secret in the next run.
+    let written = file.write_all(format!("{digits}\n").as_bytes());
+    written.inspect_err(|_| drop(fs::remove_file(path)))
 }

@@ -39,6 +39,7 @@ use super::identity::{MemberLog, witness_members};
 use super::node::NodeCore;
 use super::plan::{Placement, Plan};
 use crate::host::{self, Boxed};
+use crate::resource::is_loopback;
 use crate::value::Value;
 use crate::wal::Wal;
 
@@ -164,7 +165,7 @@ pub(super) fn renew_disks<'v>(
 /// Fails if other machines could join through `node`, which listens on `address`, without authentication.
 /// Not even `no_secret` allows that.
 fn check_protection(node: &NodeSpec, address: SocketAddr, settings: &Settings) -> Result<()> {
-    if settings.is_protected() || address.ip().is_loopback() {
+    if settings.is_protected() || is_loopback(address) {
         return Ok(());
     }
 

@@ -111,7 +111,8 @@ impl Options {
         settings.tls = self.peer_tls(listen.is_secure || self.text("peer-tls").is_some())?;
 
         // As in etcd, an `http` URL asks for a port without TLS. So do the first two stages of a move to TLS.
-        settings.no_secret = !listen.is_secure || self.text("peer-tls").is_some();
+        let is_moving = matches!(self.text("peer-tls"), Some("accept" | "prefer"));
+        settings.no_secret = !listen.is_secure || is_moving;
         settings.secret = self
             .path("secret-file")
             .map(|path| secret(&path))

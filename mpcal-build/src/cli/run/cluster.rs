@@ -164,7 +164,10 @@ impl Cluster {
 /// Makes the `text` of a printed cluster file name the secret in the directory `data`. Without one, every local user could
 /// pose as a peer. The path is absolute, so that a copy of the file works too.
 fn with_secret(text: &str, data: &Path) -> String {
-    let is_printed_secret = |line: &str| line == "[mailboxes]" || line.starts_with("secret_file =");
+    let is_printed_secret = |line: &str| {
+        let starts = ["# The secret's path", "[mailboxes]", "secret_file ="];
+        starts.iter().any(|start| line.starts_with(start))
+    };
     let kept = text.lines().filter(|line| !is_printed_secret(line));
     let kept: String = kept.flat_map(|line| [line, "\n"]).collect();
 

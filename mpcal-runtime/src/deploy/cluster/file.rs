@@ -437,8 +437,8 @@ pub(in crate::deploy) fn print(
 /// table is a comment that says how to create one.
 fn credentials_table() -> String {
     let table = "[mailboxes]\nsecret_file = \"secret\"\n";
-    if host::disk().exists(Path::new("secret")).unwrap_or(false) {
-        return format!("\n{table}");
+    if host::read_to_string(&*host::disk(), Path::new("secret")).is_ok() {
+        return format!("\n# The secret's path is relative to this file.\n{table}");
     }
 
     let advice = "Beyond loopback, nodes need a secret. Create one with `(umask 077; openssl rand -hex 32 > secret)`.";

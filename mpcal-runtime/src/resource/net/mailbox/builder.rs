@@ -179,9 +179,9 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
     ///
     /// # Errors
     /// Fails if the listener is beyond loopback and [lacks credentials](MailboxConfig::no_secret), if there
-    /// are too many local mailboxes to fit in the handshake,
-    /// if delivery is durable and there is no log, if the log holds other data under the mailboxes' names, if there
-    /// are bulk messages and delivery is not relaxed, or if sends are synchronous and delivery is not reliable.
+    /// are too many local mailboxes to fit in the handshake, if delivery is durable and there is no log, if the log holds
+    /// other data under the mailboxes' names, if there are bulk messages and delivery is not relaxed, or if sends are
+    /// synchronous and delivery is not reliable.
     ///
     /// # Panics
     /// Panics if called outside a tokio runtime.
