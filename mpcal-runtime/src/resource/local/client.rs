@@ -112,7 +112,7 @@ pub enum AnswerError {
     /// The request was not submitted, because a [`ClientHandle`](crate::standard::ClientHandle) cannot make a fresh
     /// `requestId` of its type.
     #[error(
-        "the request was not submitted, because `call` can replace only a `requestId` that is an integer, a string or \
+        "the request was not submitted, because `call` can replace only a `requestId` that is a 64-bit integer, a string or \
          a UUID: change its type, or give each request an id that is unique across restarts and use `call_with_id`"
     )]
     NoFreshId,

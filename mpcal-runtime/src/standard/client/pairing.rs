@@ -61,8 +61,7 @@ impl Cell for WarningCell {
         if let Some(process) = process {
             log_warning(&format!(
                 "dropping a reply of process {process}, which has overlapping requests and does not say which one it \
-                 answers: copy the field `requestId` from each request to its reply, or use `send` for a request that \
-                 gets no reply"
+                 answers: copy the field `requestId` from each request to its reply"
             ));
         }
     }

@@ -48,3 +48,29 @@ impl ResourceTypes {
             .map_err(|mismatch| self.refusal(&mismatch.to_string()))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::base::encoding::decode;
+    use crate::value::Function;
+    use crate::value::opaque::{MessagePack, Opaque, OpaqueSet};
+
+    enum Keys {}
+    impl<T: Serialize + DeserializeOwned> OpaqueSet<T> for Keys {
+        const NAME: &'static str = "Keys";
+        type Codec = MessagePack;
+    }
+
+    #[test]
+    fn outside_a_log_equal_keys_merge_only_if_their_values_are_equal() {
+        let key = |items: [u8; 2]| Opaque::<Vec<u8>, Keys>::new(items.to_vec());
+        for (value, expected) in [(1_i64, Some(1_usize)), (2, None)] {
+            let sent = Function::from_iter([(key([1, 2]), 1_i64), (key([2, 1]), value)]);
+            let received = decode::<Function<Opaque<BTreeSet<u8>, Keys>, i64>>(&encode(&sent));
+            assert_eq!(received.map(|function| function.len()), expected);
+        }
+    }
+}

@@ -7,10 +7,11 @@ use std::any::type_name;
 use std::fmt;
 use std::marker::PhantomData;
 
-use serde::de::{MapAccess, SeqAccess, Visitor};
+use serde::de::{Error as _, MapAccess, SeqAccess, Visitor};
 use serde::ser::{Impossible, SerializeMap, SerializeSeq};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::value::opaque::revision;
 use crate::{Data, Function};
 
 /// Returns `true` if `E` is the error type of serde_json. A serializer does not tell which keys it accepts, and adapters
@@ -63,8 +64,10 @@ impl<'de, K: Data, V: Data> Visitor<'de> for FunctionVisitor<K, V> {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
-        let mut function = Function::new();
-        while let Some((k, v)) = map.next_entry()? {
+        let mut function = Function::<K, V>::new();
+        while let Some((k, v)) = map.next_entry::<K, V>()? {
+            let has_other_value = || function.get(&k).is_some_and(|other| *other != v);
+            revision::check_key(has_other_value).map_err(A::Error::custom)?;
             function.insert_ascending(k, v);
         }
         Ok(function)

@@ -45,6 +45,8 @@ fn scoped<T: 'static, R>(
 
 /// Runs `decode`, during which the elements of `sets` are also revised inside dynamic values.
 pub fn with_sets<R>(sets: &Arc<[SetDescription]>, decode: impl FnOnce() -> R) -> R {
+    // A refusal that an earlier caller has ignored must not be blamed for a failure of this decoding.
+    REFUSAL.set(None);
     if sets.is_empty() {
         return decode();
     }
@@ -68,6 +70,20 @@ pub fn observing<R>(decode: impl FnOnce() -> R) -> (R, bool) {
 #[must_use]
 pub fn take_refusal() -> Option<String> {
     REFUSAL.take()
+}
+
+/// Fails if a revision may have made a function's decoded key equal to an earlier one. `has_other_value` returns `true` if
+/// the function already maps that key to another value.
+#[inline]
+pub(crate) fn check_key(has_other_value: impl FnOnce() -> bool) -> Result<(), &'static str> {
+    const MERGED: &str = "two opaque keys of a function are equal now, and one of their values would be lost: merge \
+                          them with a migration on the node that stores the function";
+
+    if HAS_REVISED.get() && has_other_value() {
+        REFUSAL.set(Some(MERGED.to_owned()));
+        return Err(MERGED);
+    }
+    Ok(())
 }
 
 /// Returns `revision` if it is to be applied to `stored` at once, and otherwise records it.

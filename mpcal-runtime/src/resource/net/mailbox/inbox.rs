@@ -121,9 +121,7 @@ impl Inbox {
     fn undecodable(&self) -> io::Error {
         let expected = self.types.message_name;
         if let Some(reason) = take_refusal() {
-            return violation(format!(
-                "cannot decode a message as `{expected}` until this node has the sender's type: {reason}"
-            ));
+            return violation(format!("cannot decode a message as `{expected}`: {reason}"));
         }
         violation(format!(
             "cannot decode a message as `{expected}`: build both nodes with the same message type"
