@@ -4,6 +4,7 @@ use super::Compilation;
 use crate::back::pluscal;
 use crate::base::diagnostic::{Diagnostic, Diagnostics, Severity};
 use crate::front::check::{check_renamed_in_model, unchecked_initial_values};
+use crate::ir::production;
 use crate::ir::resolved::{Expr, ExprKind};
 use crate::ir::translated::TranslatedItem;
 use crate::ir::trees::Trees;
@@ -142,15 +143,11 @@ impl Compilation {
 
 /// Returns `false` if a model needs no check of its filters, which spares it type inference and planning.
 fn has_instance_and_filter(Trees { model, normal }: &Trees) -> bool {
-    let mut has_filter = false;
-    let mut visit = |e: &Expr| {
-        has_filter |= e.any(&mut |e| matches!(e.kind, ExprKind::Filter(..)));
-    };
-    for operator in &model.operators {
-        visit(&operator.body);
-    }
-    for section in normal.sections() {
-        section.block.each_expr(&mut visit);
-    }
+    let mut roots = production::algorithm(model, normal);
+    roots.extend(model.operators.iter().map(|operator| &operator.body));
+    roots.extend(&model.assumes);
+
+    let mut is_filter = |e: &Expr| matches!(e.kind, ExprKind::Filter(..));
+    let has_filter = roots.iter().any(|root| root.any(&mut is_filter));
     has_filter && model.processes.iter().any(|it| model.is_instance(it))
 }

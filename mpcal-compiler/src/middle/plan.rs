@@ -102,7 +102,7 @@ pub(crate) fn plan(
         divergent: RefCell::default(),
         strict: RefCell::default(),
         arguments: RefCell::new(parameters.copied().collect()),
-        warnings: RefCell::default(),
+        errors: RefCell::default(),
         span: Cell::default(),
         budget: Cell::default(),
         nested_budget: Cell::default(),
@@ -143,7 +143,7 @@ pub(crate) fn plan(
     }
     planner.use_indexes(&mut normal);
 
-    out.append(&planner.warnings.borrow());
+    out.append(&planner.errors.borrow());
 
     let types = Types {
         mappings,
@@ -193,8 +193,8 @@ struct Planner<'m> {
     strict: RefCell<HashSet<BoundId>>,
     /// The parameters of operators, and the lazy names that use one. Their use can fail for some callers.
     arguments: RefCell<HashSet<BoundId>>,
-    /// The warnings about tested filters that are built.
-    warnings: RefCell<Diagnostics>,
+    /// The errors about tested filters that would have to be built.
+    errors: RefCell<Diagnostics>,
     /// The span for new nodes: that of the expression being rewritten.
     span: Cell<Span>,
     /// The rest of the current expression's [`INLINING_BUDGET`].

@@ -158,8 +158,8 @@ impl<'p, 'm> Unfolder<'p, 'm> {
         self.planner.span.set(outer_span);
     }
 
-    /// Replaces `e` by `rewritten`, and reports an error if the budget has left a filter to be built. `earlier_count` is the number
-    /// of filters that had been copied before.
+    /// Replaces `e` by `rewritten`, and reports an error if the budget has left a filter to be built. `earlier_count`
+    /// is the number of filters that had been copied before.
     fn finish(&mut self, e: &mut Expr, rewritten: Option<Expr>, earlier_count: usize) {
         // The checker does not share the budget, so it may pass a step at which the built filter stops a node.
         if !self.is_inlining
@@ -185,7 +185,7 @@ impl<'p, 'm> Unfolder<'p, 'm> {
             .help(
                 r"instead of testing `k` against the filter of `S` by `P`, write `k \in S /\ P(k)`",
             );
-        self.planner.warnings.borrow_mut().push(error);
+        self.planner.errors.borrow_mut().push(error);
     }
 
     /// Returns the replacement of `e`, if it is a test or a call that tests a fallible filter.
