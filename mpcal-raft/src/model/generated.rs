@@ -25,13 +25,16 @@
 #[allow(clippy::blocks_in_conditions, clippy::clone_on_copy, clippy::manual_map, clippy::needless_borrow,
     clippy::needless_question_mark, clippy::redundant_closure, clippy::unnecessary_to_owned,
     clippy::useless_conversion, reason = "the same code is generated for every type")]
+#[allow(clippy::manual_unwrap_or, clippy::manual_unwrap_or_default, clippy::match_single_binding,
+    clippy::needless_match, clippy::partialeq_to_none, clippy::unneeded_struct_pattern,
+    reason = "options, structs and enums are matched alike")]
 mod model {
     use ::mpcal_runtime::generated as rt;
 
     const _: () = rt::assert_version("0.2.0");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
-    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x5129_3d1f_1e9c_e2ae);
+    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0xfff1_57cc_6844_b66f);
     pub use self::opaque_types::*;
     mod opaque_types {
         use ::mpcal_runtime::generated as rt;
@@ -92,9 +95,6 @@ mod model {
 
     /// `Describe == "describe"`, Raft.tla:76
     pub const DESCRIBE: rt::Str = rt::Str::literal("describe");
-
-    /// `Redirect == "redirect"`, Raft.tla:94
-    pub const REDIRECT: rt::Str = rt::Str::literal("redirect");
 
     /// The model's constants, with its operators as methods. A method fails wherever TLC reports an error.
     #[derive(Clone, Debug, PartialEq, Eq, rt::Serialize, rt::Deserialize)]
@@ -225,7 +225,7 @@ mod model {
             }
         }
 
-        /// Checks the parts of each `ASSUME` that mention no checker-only constant.
+        /// Checks the parts of each `ASSUME` that are about the constants that production uses.
         pub fn check_production(&self) -> rt::Eval<()> {
             rt::assume(self.num_servers > 0, "ASSUME NumServers > 0 (Raft.tla:51:8)")?;
             rt::assume(self.window > 0, "ASSUME Window > 0 (Raft.tla:51:45)")?;
@@ -270,7 +270,7 @@ mod model {
 
         /// The progress of the state machine: the index and term of the last applied entry, and the commit index.
         ///
-        /// `NoMark == [index |-> 0, term |-> 0, commit |-> 0]`, Raft.tla:296
+        /// `NoMark == [index |-> 0, term |-> 0, commit |-> 0]`, Raft.tla:298
         pub fn no_mark(&self) -> Mark {
             Mark {
                 index: 0,
@@ -305,8 +305,8 @@ mod model {
         }
 
         /// `NoneReached == [x \in {} |-> 0]`, Raft.tla:101
-        pub fn none_reached(&self) -> rt::Eval<rt::Function<i64, i64>> {
-            rt::function(&rt::Set::<i64>::new(), |x_2| Ok(0))
+        pub fn none_reached(&self) -> rt::Function<i64, i64> {
+            rt::Function::<i64, i64>::new()
         }
 
         /// The identity of a disk, the server that owns it, and the identity that this server gives to a cluster without one.
@@ -321,17 +321,14 @@ mod model {
         }
 
         /// `NoConfiguration`, Raft.tla:124
-        pub fn no_configuration(&self) -> rt::Eval<Configuration> {
-            Ok(Configuration {
+        pub fn no_configuration(&self) -> Configuration {
+            Configuration {
                 index: 0,
                 cluster: 0,
                 voters: rt::Set::<i64>::new(),
-                members: rt::function(
-                    &rt::Set::<i64>::new(),
-                    |s| Ok(self.new_member()),
-                )?,
+                members: rt::Function::<i64, Member>::new(),
                 retired: rt::Set::<i64>::new(),
-            })
+            }
         }
 
         /// The commit index of a server which knew `commit`, and learns that the leader of `term` had committed `index`. An
@@ -521,7 +518,7 @@ mod model {
                             committed,
                             m_snapshot.index,
                             m_snapshot.term,
-                            &rt::Seq::<Entry>::new(),
+                            &rt::Seq::<Record17>::new(),
                         )?
                     }
                     Message::Hello { term: m_term, .. }
@@ -580,7 +577,7 @@ mod model {
                                             )
                                             || ({
                                                 let previous = rt::negate(*key)?;
-                                                let entries = rt::Seq::<Entry>::new();
+                                                let entries = rt::Seq::<Record17>::new();
                                                 let index = self
                                                     .min(
                                                         self.min(committed, self.last(snapshot, log)?),
@@ -631,7 +628,7 @@ mod model {
             committed: i64,
             previous: i64,
             previous_term: i64,
-            entries: &rt::Seq<Entry>,
+            entries: &rt::Seq<Record17>,
         ) -> rt::Eval<bool> {
             let index = self
                 .min(
@@ -814,7 +811,7 @@ mod model {
 
         /// The snapshot adjusted for a log that starts after entry `from`.
         ///
-        /// `Behind`, Raft.tla:289
+        /// `Behind`, Raft.tla:291
         pub fn behind(
             &self,
             snapshot: Snapshot,
@@ -1040,7 +1037,7 @@ mod model {
             )
         }
 
-        /// `IsWrite(submission) == ~submission.request.command.reads`, Raft.tla:301
+        /// `IsWrite(submission) == ~submission.request.command.reads`, Raft.tla:303
         pub fn is_write(&self, submission: &Submission) -> bool {
             !submission.request.command.reads
         }
@@ -1048,7 +1045,7 @@ mod model {
         /// A request in a batch. A follower `forwards` it, or else redirects its client. Its `end` is the total size of the
         /// batch's writes up to it.
         ///
-        /// `IsRead(submission) == submission.request.command.reads`, Raft.tla:300
+        /// `IsRead(submission) == submission.request.command.reads`, Raft.tla:302
         pub fn is_read(&self, submission: &Submission) -> bool {
             submission.request.command.reads
         }
@@ -1102,29 +1099,28 @@ mod model {
             )
         }
 
-        /// `IsForwarded(submission) == submission.forwards`, Raft.tla:302
+        /// `IsForwarded(submission) == submission.forwards`, Raft.tla:304
         pub fn is_forwarded(&self, submission: &Submission) -> bool {
             submission.forwards
         }
 
-        /// `IsRedirected(submission) == ~submission.forwards`, Raft.tla:303
+        /// `IsRedirected(submission) == ~submission.forwards`, Raft.tla:305
         pub fn is_redirected(&self, submission: &Submission) -> bool {
             !submission.forwards
         }
 
         /// The reply of a follower that does not forward a request.
         ///
-        /// `RedirectFor`, Raft.tla:306
+        /// `RedirectFor`, Raft.tla:308
         pub fn redirect_for(&self, request: &Request, leader: i64) -> Replies {
             Replies::Redirect {
-                kind: REDIRECT.clone(),
                 client: request.client,
                 number: request.number,
                 leader,
             }
         }
 
-        /// `ApplyAll`, replica.tla:29
+        /// `ApplyAll`, replica.tla:31
         pub fn apply_all(
             &self,
             machine: &Machine,
@@ -1140,7 +1136,7 @@ mod model {
 
         /// The reply to a request. Its caller waits until the user's state machine has reached the index `seen`.
         ///
-        /// `ReplyFor`, replica.tla:33
+        /// `ReplyFor`, replica.tla:35
         pub fn reply_for(
             &self,
             machine: &Machine,
@@ -1148,7 +1144,6 @@ mod model {
             request: &Request,
         ) -> Replies {
             Replies::Answer {
-                kind: rt::Str::literal("answer"),
                 client: request.client,
                 number: request.number,
                 seen: index,
@@ -1166,21 +1161,21 @@ mod model {
             rt::scan(servers).least(|s| Ok(Some(rt::Reverse(*reached.at(s)?))))
         }
 
-        /// `NoSnapshot`, Raft.tla:285
-        pub fn no_snapshot(&self) -> rt::Eval<Snapshot> {
-            Ok(Snapshot {
+        /// `NoSnapshot`, Raft.tla:287
+        pub fn no_snapshot(&self) -> Snapshot {
+            Snapshot {
                 index: 0,
                 machine: self.new_machine(),
                 from: 0,
                 term: 0,
                 end: 0,
-                configuration: self.no_configuration()?,
-            })
+                configuration: self.no_configuration(),
+            }
         }
 
         /// The index and the offset of the last applied entry, and the batch of entries that it ended.
         ///
-        /// `NewMachine == [index |-> 0, end |-> 0, batch |-> <<>>]`, replica.tla:28
+        /// `NewMachine == [index |-> 0, end |-> 0, batch |-> <<>>]`, replica.tla:30
         pub fn new_machine(&self) -> Machine {
             Machine {
                 index: 0,
@@ -1485,7 +1480,7 @@ mod model {
     }
     rt::record!(Machine { batch = "batch", end = "end", index = "index" });
 
-    /// A record with several possible sets of fields.
+    /// A record with several possible shapes, distinguished by the field `kind`.
     #[derive(Clone, Debug, PartialEq, Eq, Hash, rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
     pub enum Replies {
@@ -1493,24 +1488,33 @@ mod model {
         Redirect {
             #[serde(deserialize_with = "rt::field_of::<Replies, _, _>")]
             client: i64,
-            kind: rt::Str,
             leader: i64,
             number: i64,
         },
         /// `[client, kind, number, seen]`
-        Answer { client: i64, kind: rt::Str, number: i64, seen: i64 },
+        Answer { client: i64, number: i64, seen: i64 },
     }
 
     impl Replies {
         rt::field!(client, client_mut, i64, Redirect | Answer);
-        rt::field!(kind, kind_mut, rt::Str, Redirect | Answer);
+
+        /// Returns the tag field `kind`, which identifies the variant.
+        #[must_use]
+        pub fn kind(&self) -> RepliesKind {
+            match self {
+                Self::Redirect { .. } => RepliesKind::Redirect,
+                Self::Answer { .. } => RepliesKind::Answer,
+            }
+        }
         rt::some_field!(leader, leader_mut, i64, "leader", Redirect);
         rt::field!(number, number_mut, i64, Redirect | Answer);
         rt::some_field!(seen, seen_mut, i64, "seen", Answer);
     }
     rt::shapes!(Replies {
-        Redirect { client = "client", kind = "kind", leader = "leader", number = "number" },
-        Answer { client = "client", kind = "kind", number = "number", seen = "seen" }
+        Redirect { client = "client", leader = "leader", number = "number" }
+            with "kind" = RepliesKind::Redirect,
+        Answer { client = "client", number = "number", seen = "seen" }
+            with "kind" = RepliesKind::Answer
     });
 
     /// A record `[commit, index, term]`.
@@ -1572,6 +1576,16 @@ mod model {
     }
     rt::record!(PromisedWrite { heard = "heard", round = "round" });
 
+    /// A record `[term]`.
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(rt::Serialize, rt::Deserialize)]
+    #[serde(crate = "rt::serde")]
+    pub struct Record17 {
+        #[serde(deserialize_with = "rt::field_of::<Record17, _, _>")]
+        pub term: i64,
+    }
+    rt::record!(Record17 { term = "term" });
+
     /// One of a fixed set of strings or model values.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     pub enum MessageKind {
@@ -1614,6 +1628,16 @@ mod model {
 
     /// One of a fixed set of strings or model values.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    pub enum RepliesKind {
+        /// `"answer"`
+        Answer,
+        /// `"redirect"`
+        Redirect,
+    }
+    rt::tags!(RepliesKind { Answer = "answer", Redirect = "redirect" });
+
+    /// One of a fixed set of strings or model values.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     pub enum Role {
         /// `"candidate"`
         Candidate,
@@ -1633,7 +1657,7 @@ mod model {
 
     /// The receiving side of the network: one FIFO link per sender, on which later messages may overtake a snapshot.
     ///
-    /// Mapping macro `Inbox`, Raft.tla:312. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Inbox`, Raft.tla:314. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Inbox`",
         label = "the parameter is mapped via `Inbox`",
@@ -1644,7 +1668,7 @@ mod model {
     /// The sending side of the network. A write maps each recipient to its message. A full link drops the message, and
     /// with `Lossy` any link may.
     ///
-    /// Mapping macro `Post`, Raft.tla:328. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Post`, Raft.tla:330. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Post`",
         label = "the parameter is mapped via `Post`",
@@ -1654,7 +1678,7 @@ mod model {
 
     /// The receiving side of a server's queue of client requests. A read takes all of them as a batch. Each has size 1.
     ///
-    /// Mapping macro `Submitted`, Raft.tla:344. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Submitted`, Raft.tla:346. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Submitted`",
         label = "the parameter is mapped via `Submitted`",
@@ -1665,7 +1689,7 @@ mod model {
     /// An event that can occur at any time, such as a timeout or a crash. The variable bounds its occurrences for the
     /// checker. A write restarts the timer in a deployment, and has no effect in the model.
     ///
-    /// Mapping macro `Sometimes`, Raft.tla:373. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Sometimes`, Raft.tla:375. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Sometimes`",
         label = "the parameter is mapped via `Sometimes`",
@@ -1676,7 +1700,7 @@ mod model {
     /// An event like those of `Sometimes`: a heartbeat, which is regular (TRUE) or early (FALSE). In a deployment, a write
     /// schedules (TRUE) or cancels (FALSE) an early one.
     ///
-    /// Mapping macro `Beat`, Raft.tla:386. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Beat`, Raft.tla:388. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Beat`",
         label = "the parameter is mapped via `Beat`",
@@ -1686,7 +1710,7 @@ mod model {
 
     /// An operator's request to change the membership or the leader.
     ///
-    /// Mapping macro `Wanted`, Raft.tla:400. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Wanted`, Raft.tla:402. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Wanted`",
         label = "the parameter is mapped via `Wanted`",
@@ -1697,7 +1721,7 @@ mod model {
     /// The source of a new identity for an empty disk, and of the initial configuration. The variable counts the disks
     /// that each server has had.
     ///
-    /// Mapping macro `Origin`, Raft.tla:415. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Origin`, Raft.tla:417. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Origin`",
         label = "the parameter is mapped via `Origin`",
@@ -1707,7 +1731,7 @@ mod model {
 
     /// A server's record of its progress. It is written without waiting for the disk, so a crash may lose it.
     ///
-    /// Mapping macro `Marked`, Raft.tla:432. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Marked`, Raft.tla:434. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Marked`",
         label = "the parameter is mapped via `Marked`",
@@ -1717,7 +1741,7 @@ mod model {
 
     /// The reason for which each server has halted.
     ///
-    /// Mapping macro `Reported`, Raft.tla:444. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Reported`, Raft.tla:446. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Reported`",
         label = "the parameter is mapped via `Reported`",
@@ -1728,7 +1752,7 @@ mod model {
     /// The sending side of the replies to clients. A write is a batch of replies, of which each client gets at most its
     /// last. The batch may be lost.
     ///
-    /// Mapping macro `Told`, Raft.tla:455. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Told`, Raft.tla:457. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Told`",
         label = "the parameter is mapped via `Told`",
@@ -1739,7 +1763,7 @@ mod model {
     /// The follower's side of a read lease. A write promises the given leader not to vote or campaign for a while. A read
     /// yields TRUE if all promises have expired, which can happen at any time. Promises survive a crash.
     ///
-    /// Mapping macro `Promise`, Raft.tla:488. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Promise`, Raft.tla:490. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Promise`",
         label = "the parameter is mapped via `Promise`",
@@ -1750,7 +1774,7 @@ mod model {
     /// The leader's side of a read lease: a read yields some of the servers whose promises to this leader still hold. This
     /// is the model's only assumption about clocks: a leader never relies on a promise after it has expired.
     ///
-    /// Mapping macro `Promised`, Raft.tla:505. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Promised`, Raft.tla:507. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Promised`",
         label = "the parameter is mapped via `Promised`",
@@ -1764,11 +1788,11 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `start`, Raft.tla:1076
+            /// `start`, Raft.tla:1078
             Start,
-            /// `serve`, Raft.tla:1097
+            /// `serve`, Raft.tla:1099
             Serve,
-            /// `leave`, Raft.tla:1271
+            /// `leave`, Raft.tla:1273
             Leave,
             Done,
         }
@@ -1778,68 +1802,68 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `role = Follower`, Raft.tla:1042
+            /// `role = Follower`, Raft.tla:1044
             pub role: Role,
             /// The term for which this server is collecting votes: `term` + 1 during a pre-vote, and otherwise `term`.
             ///
-            /// `ballot = 0`, Raft.tla:1044
+            /// `ballot = 0`, Raft.tla:1046
             pub ballot: i64,
             /// The disk of each server that has granted its vote.
             ///
-            /// `votes = NoneReached`, Raft.tla:1046
+            /// `votes = NoneReached`, Raft.tla:1048
             pub votes: rt::Function<i64, i64>,
             /// Leader only: the unstable entries, which follow `log` and may have been sent but are not yet on the leader's
             /// disk.
             ///
-            /// `fresh = <<>>`, Raft.tla:1049
+            /// `fresh = <<>>`, Raft.tla:1051
             pub fresh: rt::Seq<Entry>,
             /// Leader only: nextIndex and matchIndex of each other member.
             ///
-            /// `next = NoneReached`, Raft.tla:1051
+            /// `next = NoneReached`, Raft.tla:1053
             pub next: rt::Function<i64, i64>,
-            /// `match = NoneReached`, Raft.tla:1052
+            /// `match = NoneReached`, Raft.tla:1054
             pub r#match: rt::Function<i64, i64>,
             /// Leader only: the index of the entry that began this term.
             ///
-            /// `first = 0`, Raft.tla:1054
+            /// `first = 0`, Raft.tla:1056
             pub first: i64,
             /// Leader only: the current heartbeat round, and the latest round that each follower has acknowledged.
             ///
-            /// `round = 0`, Raft.tla:1056
+            /// `round = 0`, Raft.tla:1058
             pub round: i64,
-            /// `heard = NoneReached`, Raft.tla:1057
+            /// `heard = NoneReached`, Raft.tla:1059
             pub heard: rt::Function<i64, i64>,
             /// Leader only: the round of the latest retransmission to each follower, or else of the first transmission.
             ///
-            /// `resent = NoneReached`, Raft.tla:1059
+            /// `resent = NoneReached`, Raft.tla:1061
             pub resent: rt::Function<i64, i64>,
             /// Leader only: the members that have responded since the last quorum check, and those that have not responded since
             /// the check before it.
             ///
-            /// `active = {}`, Raft.tla:1062
+            /// `active = {}`, Raft.tla:1064
             pub active: rt::Set<i64>,
-            /// `silent = {}`, Raft.tla:1063
+            /// `silent = {}`, Raft.tla:1065
             pub silent: rt::Set<i64>,
             /// Leader only: the target of the current leadership transfer. `handing` is TRUE once a target has been told
             /// to start an election, after which the lease must not be used.
             ///
-            /// `heir = Nobody`, Raft.tla:1066
+            /// `heir = Nobody`, Raft.tla:1068
             pub heir: i64,
-            /// `handing = FALSE`, Raft.tla:1067
+            /// `handing = FALSE`, Raft.tla:1069
             pub handing: bool,
             /// Pending batches of reads, each with the round that confirms it, its read index (`from`) and its `origin`.
             ///
-            /// `reads = <<>>`, Raft.tla:1069
+            /// `reads = <<>>`, Raft.tla:1071
             pub reads: rt::Seq<Read>,
             /// The servers whose last message came from another cluster.
             ///
-            /// `strangers = {}`, Raft.tla:1071
+            /// `strangers = {}`, Raft.tla:1073
             pub strangers: rt::Set<i64>,
             /// commitIndex and lastApplied.
             ///
-            /// `commit = 0`, Raft.tla:1073
+            /// `commit = 0`, Raft.tla:1075
             pub commit: i64,
-            /// `applied = 0`, Raft.tla:1074
+            /// `applied = 0`, Raft.tla:1076
             pub applied: i64,
         }
 
@@ -1848,11 +1872,10 @@ mod model {
         /// surrounding program can read them. `configuration` is the last one in the log, which is in effect even if it is not
         /// committed, and `settled` is the last one that is applied.
         ///
-        /// Archetype `Server`, Raft.tla:1013
+        /// Archetype `Server`, Raft.tla:1015
         pub struct Server {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
-            none_reached: rt::Memo<Constants, rt::Eval<rt::Function<i64, i64>>>,
             state: State,
             inbox: rt::Resource<i64, Envelope>,
             send: rt::Resource<(), rt::Function<i64, Envelope>>,
@@ -1976,19 +1999,18 @@ mod model {
                 Ok(Self {
                     id,
                     constants: constants.clone(),
-                    none_reached: rt::Memo::new(constants, Constants::none_reached),
                     state: State {
                         label: Label::Start,
                         role: Role::Follower,
                         ballot: 0,
-                        votes: constants.none_reached()?,
+                        votes: constants.none_reached(),
                         fresh: rt::Seq::<Entry>::new(),
-                        next: constants.none_reached()?,
-                        r#match: constants.none_reached()?,
+                        next: constants.none_reached(),
+                        r#match: constants.none_reached(),
                         first: 0,
                         round: 0,
-                        heard: constants.none_reached()?,
-                        resent: constants.none_reached()?,
+                        heard: constants.none_reached(),
+                        resent: constants.none_reached(),
                         active: rt::Set::<i64>::new(),
                         silent: rt::Set::<i64>::new(),
                         heir: NOBODY,
@@ -2030,7 +2052,7 @@ mod model {
                 })
             }
 
-            /// `start`, Raft.tla:1076
+            /// `start`, Raft.tla:1078
             //   role := Follower || leader := Nobody || ballot := 0 || votes := NoneReached || strangers := {};
             //   fresh := <<>> || reads := <<>> || handing := FALSE || heir := Nobody
             //   || active := {} || silent := {};
@@ -2054,7 +2076,7 @@ mod model {
                 self.state.role = Role::Follower;
                 self.leader.write(section, &(), NOBODY)?;
                 self.state.ballot = 0;
-                self.state.votes = self.none_reached.try_get()?.clone();
+                self.state.votes = self.constants.none_reached();
                 self.state.strangers = rt::Set::<i64>::new();
                 self.state.fresh = rt::Seq::<Entry>::new();
                 self.state.reads = rt::Seq::<Read>::new();
@@ -2062,16 +2084,16 @@ mod model {
                 self.state.heir = NOBODY;
                 self.state.active = rt::Set::<i64>::new();
                 self.state.silent = rt::Set::<i64>::new();
-                self.state.next = self.none_reached.try_get()?.clone();
-                self.state.r#match = self.none_reached.try_get()?.clone();
-                self.state.heard = self.none_reached.try_get()?.clone();
-                self.state.resent = self.none_reached.try_get()?.clone();
+                self.state.next = self.constants.none_reached();
+                self.state.r#match = self.constants.none_reached();
+                self.state.heard = self.constants.none_reached();
+                self.state.resent = self.constants.none_reached();
                 let identity = self.identity.read(section, &())?;
                 if identity == self.constants.no_identity() {
                     let beginning = self.origin.read(section, &())?;
                     self.identity.write(section, &(), beginning.identity.clone())?;
                     let snapshot = self.snapshot.read(section, &())?;
-                    if snapshot.configuration == self.constants.no_configuration()? {
+                    if snapshot.configuration == self.constants.no_configuration() {
                         self.snapshot
                             .write(
                                 section,
@@ -2119,7 +2141,7 @@ mod model {
                 Ok(Label::Serve)
             }
 
-            /// `serve`, Raft.tla:1097
+            /// `serve`, Raft.tla:1099
             fn serve(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 if self.state.role != Role::Halted {
                     match section
@@ -2164,17 +2186,17 @@ mod model {
 
             /// Leave time for the last messages and replies to get out.
             ///
-            /// `leave`, Raft.tla:1271
+            /// `leave`, Raft.tla:1273
             //   await election;
             fn leave(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let election = self.election.read(section, &())?;
-                section.guard(election, "election", "Raft.tla:1272:13")?;
+                section.guard(election, "election", "Raft.tla:1274:13")?;
                 Ok(Label::Done)
             }
 
             /// Handle one message from another server.
             ///
-            /// A branch of `serve`, Raft.tla:1099
+            /// A branch of `serve`, Raft.tla:1101
             fn handle_one_message(
                 &mut self,
                 section: &mut rt::Section,
@@ -2187,7 +2209,7 @@ mod model {
             /// Election timeout: forget the leader, once any lease promise has expired. A voter then starts a pre-vote or an
             /// election. So does a voter whose removal is not yet committed, because no other log may be good enough.
             ///
-            /// A branch of `serve`, Raft.tla:1104
+            /// A branch of `serve`, Raft.tla:1106
             fn election_timeout(
                 &mut self,
                 section: &mut rt::Section,
@@ -2196,12 +2218,12 @@ mod model {
                     .guard(
                         self.state.role != Role::Leader,
                         "role # Leader",
-                        "Raft.tla:1107:17",
+                        "Raft.tla:1109:17",
                     )?;
                 let election = self.election.read(section, &())?;
-                section.guard(election, "election", "Raft.tla:1108:17")?;
+                section.guard(election, "election", "Raft.tla:1110:17")?;
                 let promise = self.promise.read(section, &())?;
-                section.guard(promise, "promise", "Raft.tla:1109:17")?;
+                section.guard(promise, "promise", "Raft.tla:1111:17")?;
                 self.election.write(section, &(), true)?;
                 self.step_down(section)?;
                 let configuration = self.configuration.read(section, &())?;
@@ -2241,16 +2263,16 @@ mod model {
 
             /// Check the quorum: step down unless one has responded since the last check. Abandon any transfer.
             ///
-            /// A branch of `serve`, Raft.tla:1127
+            /// A branch of `serve`, Raft.tla:1129
             fn check_quorum(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 section
                     .guard(
                         self.state.role == Role::Leader,
                         "role = Leader",
-                        "Raft.tla:1129:17",
+                        "Raft.tla:1131:17",
                     )?;
                 let quorum = self.quorum.read(section, &())?;
-                section.guard(quorum, "quorum", "Raft.tla:1130:17")?;
+                section.guard(quorum, "quorum", "Raft.tla:1132:17")?;
                 let configuration = self.configuration.read(section, &())?;
                 if rt::multiply(
                     2,
@@ -2281,13 +2303,13 @@ mod model {
 
             /// Send a heartbeat. A regular one also records how far each member's disk has come.
             ///
-            /// A branch of `serve`, Raft.tla:1137
+            /// A branch of `serve`, Raft.tla:1139
             fn send_heartbeat(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 section
                     .guard(
                         self.state.role == Role::Leader,
                         "role = Leader",
-                        "Raft.tla:1139:17",
+                        "Raft.tla:1141:17",
                     )?;
                 let regular = self.heartbeat.read(section, &())?;
                 if regular {
@@ -2349,13 +2371,13 @@ mod model {
 
             /// Greet the other members while there is no leader.
             ///
-            /// A branch of `serve`, Raft.tla:1149
+            /// A branch of `serve`, Raft.tla:1151
             fn greet_other_members_while_there(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 let leader = self.leader.read(section, &())?;
-                section.guard(leader == NOBODY, "leader = Nobody", "Raft.tla:1151:17")?;
+                section.guard(leader == NOBODY, "leader = Nobody", "Raft.tla:1153:17")?;
                 let regular = self.heartbeat.read(section, &())?;
                 if regular {
                     let configuration = self.configuration.read(section, &())?;
@@ -2376,7 +2398,7 @@ mod model {
 
             /// Handle all queued client requests.
             ///
-            /// A branch of `serve`, Raft.tla:1157
+            /// A branch of `serve`, Raft.tla:1159
             fn handle_all_queued_client_requests(
                 &mut self,
                 section: &mut rt::Section,
@@ -2385,7 +2407,7 @@ mod model {
                     .guard(
                         self.state.heir == NOBODY,
                         "heir = Nobody",
-                        "Raft.tla:1159:17",
+                        "Raft.tla:1161:17",
                     )?;
                 let batch = rt::read_for_later(|| {
                     self.requests.read(section, &self.id)
@@ -2401,7 +2423,7 @@ mod model {
             /// Persist the leader's unstable entries, in parallel with their replication. With group commit, first send
             /// them to each follower whose window has room.
             ///
-            /// A branch of `serve`, Raft.tla:1167
+            /// A branch of `serve`, Raft.tla:1169
             fn persist_leader_unstable_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -2410,7 +2432,7 @@ mod model {
                     .guard(
                         !self.state.fresh.is_empty(),
                         "fresh # <<>>",
-                        "Raft.tla:1170:17",
+                        "Raft.tla:1172:17",
                     )?;
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
@@ -2428,7 +2450,7 @@ mod model {
                     .guard(
                         condition,
                         "~IsHeldBack(snapshot, log, fresh, applied, Max(first, configuration.index))",
-                        "Raft.tla:1171:17",
+                        "Raft.tla:1173:17",
                     )?;
                 self.heartbeat.write(section, &(), false)?;
                 let log = self.log.read(section, &())?;
@@ -2481,7 +2503,7 @@ mod model {
 
             /// Apply a batch of committed entries, and answer this server's clients. The leader tells the other origins.
             ///
-            /// A branch of `serve`, Raft.tla:1184
+            /// A branch of `serve`, Raft.tla:1186
             fn apply_batch_of_committed_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -2490,7 +2512,7 @@ mod model {
                     .guard(
                         self.state.applied < self.state.commit,
                         "applied < commit",
-                        "Raft.tla:1186:17",
+                        "Raft.tla:1188:17",
                     )?;
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
@@ -2696,7 +2718,7 @@ mod model {
             /// Answer the oldest batch of reads, or return it to its origin, once its round is confirmed and its read index
             /// is applied. A read with round 0 needs no confirmation.
             ///
-            /// A branch of `serve`, Raft.tla:1209
+            /// A branch of `serve`, Raft.tla:1211
             fn answer_oldest_batch_of_reads(
                 &mut self,
                 section: &mut rt::Section,
@@ -2705,7 +2727,7 @@ mod model {
                     .guard(
                         !self.state.reads.is_empty(),
                         "reads # <<>>",
-                        "Raft.tla:1212:17",
+                        "Raft.tla:1214:17",
                     )?;
                 let read = rt::head(&self.state.reads)?;
                 let configuration = self.configuration.read(section, &())?;
@@ -2727,13 +2749,13 @@ mod model {
                     .guard(
                         condition,
                         "IF read.round = 0 THEN TRUE ELSE ByQuorum((self :> round) @@ heard, configuration.voters) >= read.round",
-                        "Raft.tla:1214:19",
+                        "Raft.tla:1216:19",
                     )?;
                 section
                     .guard(
                         self.state.applied >= read.from,
                         "applied >= read.from",
-                        "Raft.tla:1216:19",
+                        "Raft.tla:1218:19",
                     )?;
                 self.state.reads = rt::tail(&self.state.reads)?;
                 if read.origin == self.id {
@@ -2764,7 +2786,7 @@ mod model {
             /// Take a snapshot and compact the log. This is frequent, because an old snapshot keeps replaced values in
             /// memory.
             ///
-            /// A branch of `serve`, Raft.tla:1225
+            /// A branch of `serve`, Raft.tla:1227
             fn take_snapshot_and_compact_log(
                 &mut self,
                 section: &mut rt::Section,
@@ -2777,7 +2799,7 @@ mod model {
                     .guard(
                         condition,
                         "applied <= Last(snapshot, log)",
-                        "Raft.tla:1228:17",
+                        "Raft.tla:1230:17",
                     )?;
                 let end: rt::Eval<i64> = rt::deferred(|| {
                     self.constants.end_at(&snapshot, &log, self.state.applied)
@@ -2792,7 +2814,7 @@ mod model {
                     .guard(
                         condition,
                         "applied - snapshot.from > 2 * Keep \\/ end - EndAt(snapshot, log, snapshot.index) > KeepBytes \\div 64",
-                        "Raft.tla:1230:19",
+                        "Raft.tla:1232:19",
                     )?;
                 let from = self
                     .constants
@@ -2836,7 +2858,7 @@ mod model {
 
             /// Handle an operator's request. A follower forwards one that cannot take effect twice.
             ///
-            /// A branch of `serve`, Raft.tla:1239
+            /// A branch of `serve`, Raft.tla:1241
             fn handle_operator_request(
                 &mut self,
                 section: &mut rt::Section,
@@ -2849,7 +2871,7 @@ mod model {
                     .guard(
                         condition,
                         "role = Leader => commit >= Max(first, configuration.index)",
-                        "Raft.tla:1241:17",
+                        "Raft.tla:1243:17",
                     )?;
                 let order = self.change.read(section, &())?;
                 if self.state.role == Role::Leader {
@@ -2874,7 +2896,7 @@ mod model {
 
             /// Transfer leadership to the voter with the longest log.
             ///
-            /// A branch of `serve`, Raft.tla:1249
+            /// A branch of `serve`, Raft.tla:1251
             fn transfer_leadership_to_voter(
                 &mut self,
                 section: &mut rt::Section,
@@ -2887,10 +2909,10 @@ mod model {
                     .guard(
                         condition,
                         "role = Leader /\\ heir = Nobody /\\ configuration.voters # {self}",
-                        "Raft.tla:1251:17",
+                        "Raft.tla:1253:17",
                     )?;
                 let transfer = self.transfer.read(section, &())?;
-                section.guard(transfer, "transfer", "Raft.tla:1252:17")?;
+                section.guard(transfer, "transfer", "Raft.tla:1254:17")?;
                 let to = rt::scan(&configuration.voters)
                     .least(|s| Ok(
                         if !(*s == self.id) {
@@ -2905,30 +2927,28 @@ mod model {
 
             /// Crash and restart, which resets all volatile state.
             ///
-            /// A branch of `serve`, Raft.tla:1254
+            /// A branch of `serve`, Raft.tla:1256
             fn crash_and_restart(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 let crash = self.crash.read(section, &())?;
-                section.guard(crash, "crash", "Raft.tla:1256:17")?;
+                section.guard(crash, "crash", "Raft.tla:1258:17")?;
                 Ok(Label::Start)
             }
 
             /// Lose the disk, and restart with an empty one or with a copy that lacks the log.
             ///
-            /// A branch of `serve`, Raft.tla:1258
+            /// A branch of `serve`, Raft.tla:1260
             fn lose_disk(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let loss = self.loss.read(section, &())?;
-                section.guard(loss, "loss", "Raft.tla:1260:17")?;
+                section.guard(loss, "loss", "Raft.tla:1262:17")?;
                 if self.constants.wipes {
                     self.identity.write(section, &(), self.constants.no_identity())?;
                     self.term.write(section, &(), 0)?;
                     self.vote.write(section, &(), NOBODY)?;
-                    let value = self.constants.no_snapshot()?;
-                    self.snapshot.write(section, &(), value)?;
-                    let value = self.none_reached.try_get()?.clone();
-                    self.held.write(section, &(), value)?;
+                    self.snapshot.write(section, &(), self.constants.no_snapshot())?;
+                    self.held.write(section, &(), self.constants.none_reached())?;
                 }
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
@@ -2954,7 +2974,7 @@ mod model {
             /// also says what this server knows about the recipient: its disk, and an index that this disk has held. That index
             /// is committed, or was acknowledged in the message's term. A greeting and its response have no term.
             ///
-            /// Macro `Send(messages)`, Raft.tla:519
+            /// Macro `Send(messages)`, Raft.tla:521
             fn send(
                 &mut self,
                 section: &mut rt::Section,
@@ -3002,7 +3022,7 @@ mod model {
             /// heartbeat. A server that needs compacted entries gets the snapshot instead. `next` advances without waiting for a
             /// response (pipelining).
             ///
-            /// Macro `Replicate(to)`, Raft.tla:534
+            /// Macro `Replicate(to)`, Raft.tla:536
             fn replicate(
                 &mut self,
                 section: &mut rt::Section,
@@ -3117,7 +3137,7 @@ mod model {
             /// heartbeat. A server that needs compacted entries gets the snapshot instead. `next` advances without waiting for a
             /// response (pipelining).
             ///
-            /// Macro `Replicate(to)`, Raft.tla:534
+            /// Macro `Replicate(to)`, Raft.tla:536
             fn replicate_2(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
                 let all = rt::concat(&log, &self.state.fresh);
@@ -3221,7 +3241,7 @@ mod model {
             /// Starts a new heartbeat round. Messages carry the round number and responses echo it, so the leader can tell that a
             /// response is to a message sent after this point.
             ///
-            /// Macro `BeginRound()`, Raft.tla:553
+            /// Macro `BeginRound()`, Raft.tla:555
             fn begin_round(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 self.state.round = rt::add(self.state.round, 1)?;
                 if self.constants.lease_reads {
@@ -3237,7 +3257,7 @@ mod model {
             /// Requests votes: a pre-vote if `ballot` is greater than `term`, and a real election if they are equal. `isTransfer`
             /// marks an election for a leadership transfer, which overrides lease promises. The wire format calls it `inSpite`.
             ///
-            /// Macro `RequestVotes(isTransfer)`, Raft.tla:562
+            /// Macro `RequestVotes(isTransfer)`, Raft.tla:564
             fn request_votes(
                 &mut self,
                 section: &mut rt::Section,
@@ -3272,7 +3292,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `StartElection(isTransfer)`, Raft.tla:569
+            /// Macro `StartElection(isTransfer)`, Raft.tla:571
             fn start_election(
                 &mut self,
                 section: &mut rt::Section,
@@ -3291,7 +3311,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, Raft.tla:579
+            /// Macro `AppendChange(change)`, Raft.tla:581
             fn append_change(
                 &mut self,
                 section: &mut rt::Section,
@@ -3372,7 +3392,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, Raft.tla:579
+            /// Macro `AppendChange(change)`, Raft.tla:581
             fn append_change_2(
                 &mut self,
                 section: &mut rt::Section,
@@ -3468,7 +3488,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, Raft.tla:579
+            /// Macro `AppendChange(change)`, Raft.tla:581
             fn append_change_3(
                 &mut self,
                 section: &mut rt::Section,
@@ -3569,7 +3589,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, Raft.tla:579
+            /// Macro `AppendChange(change)`, Raft.tla:581
             fn append_change_4(
                 &mut self,
                 section: &mut rt::Section,
@@ -3659,7 +3679,7 @@ mod model {
             /// Becomes the leader and appends an entry, whose commit also commits the entries of earlier terms. The first leader
             /// uses this entry to give the cluster its identity, and to bind the members that have elected it.
             ///
-            /// Macro `BecomeLeader()`, Raft.tla:598
+            /// Macro `BecomeLeader()`, Raft.tla:600
             fn become_leader(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 self.state.role = Role::Leader;
                 self.leader.write(section, &(), self.id)?;
@@ -3698,7 +3718,7 @@ mod model {
 
             /// Becomes a follower without a leader. A deposed leader persists its unstable entries, which it may have sent.
             ///
-            /// Macro `StepDown()`, Raft.tla:610
+            /// Macro `StepDown()`, Raft.tla:612
             fn step_down(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 if self.state.role == Role::Leader {
                     self.election.write(section, &(), true)?;
@@ -3709,10 +3729,10 @@ mod model {
                     self.state.heir = NOBODY;
                     self.state.active = rt::Set::<i64>::new();
                     self.state.silent = rt::Set::<i64>::new();
-                    self.state.next = self.none_reached.try_get()?.clone();
-                    self.state.r#match = self.none_reached.try_get()?.clone();
-                    self.state.heard = self.none_reached.try_get()?.clone();
-                    self.state.resent = self.none_reached.try_get()?.clone();
+                    self.state.next = self.constants.none_reached();
+                    self.state.r#match = self.constants.none_reached();
+                    self.state.heard = self.constants.none_reached();
+                    self.state.resent = self.constants.none_reached();
                 }
                 self.state.role = Role::Follower;
                 self.leader.write(section, &(), NOBODY)?;
@@ -3722,7 +3742,7 @@ mod model {
 
             /// Steps down to follower in a newer term.
             ///
-            /// Macro `UpdateTerm(newer)`, Raft.tla:623
+            /// Macro `UpdateTerm(newer)`, Raft.tla:625
             fn update_term(
                 &mut self,
                 section: &mut rt::Section,
@@ -3734,7 +3754,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `Halt(reason)`, Raft.tla:629
+            /// Macro `Halt(reason)`, Raft.tla:631
             fn halt(
                 &mut self,
                 section: &mut rt::Section,
@@ -3751,7 +3771,7 @@ mod model {
             /// entries. Only an entry of the current term is committed by counting replicas, because an election could still
             /// overwrite an entry of an earlier term (figure 8 of the paper).
             ///
-            /// Macro `Commit()`, Raft.tla:639
+            /// Macro `Commit()`, Raft.tla:641
             fn commit(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
                 let all = rt::concat(&log, &self.state.fresh);
@@ -3821,7 +3841,7 @@ mod model {
             /// Grants a vote or pre-vote if the candidate's log is up to date and no lease promise forbids it. A pre-vote changes
             /// no persistent state, and is granted only by a server that knows of no leader.
             ///
-            /// Macro `HandleRequestVote(m)`, Raft.tla:650
+            /// Macro `HandleRequestVote(m)`, Raft.tla:652
             fn handle_request_vote(
                 &mut self,
                 section: &mut rt::Section,
@@ -3875,7 +3895,7 @@ mod model {
             /// Counts a vote or pre-vote. The comparison of terms keeps a pre-vote, granted in the previous term, from being
             /// counted as a vote.
             ///
-            /// Macro `HandleVote(m, disk)`, Raft.tla:670
+            /// Macro `HandleVote(m, disk)`, Raft.tla:672
             fn handle_vote(
                 &mut self,
                 section: &mut rt::Section,
@@ -3913,7 +3933,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `FollowLeader(m)`, Raft.tla:683
+            /// Macro `FollowLeader(m)`, Raft.tla:685
             fn follow_leader(
                 &mut self,
                 section: &mut rt::Section,
@@ -3933,7 +3953,7 @@ mod model {
 
             /// Assigns `held` only if that changes it, because each assignment costs a disk write.
             ///
-            /// Macro `SetHeld(value)`, Raft.tla:695
+            /// Macro `SetHeld(value)`, Raft.tla:697
             fn set_held(
                 &mut self,
                 section: &mut rt::Section,
@@ -3949,7 +3969,7 @@ mod model {
 
             /// Records the committed index that each member's disk is known to have held, so that an old copy can be recognized.
             ///
-            /// Macro `Witness(indices)`, Raft.tla:704
+            /// Macro `Witness(indices)`, Raft.tla:706
             fn witness(
                 &mut self,
                 section: &mut rt::Section,
@@ -3976,7 +3996,7 @@ mod model {
             /// is a hint: the leader should resume after that entry. A round of an earlier term is not echoed, because the same
             /// server may lead the current term.
             ///
-            /// Macro `HandleAppendEntries(m)`, Raft.tla:715
+            /// Macro `HandleAppendEntries(m)`, Raft.tla:717
             fn handle_append_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -4070,7 +4090,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `HandleInstallSnapshot(m)`, Raft.tla:741
+            /// Macro `HandleInstallSnapshot(m)`, Raft.tla:743
             fn handle_install_snapshot(
                 &mut self,
                 section: &mut rt::Section,
@@ -4136,7 +4156,7 @@ mod model {
 
             /// Tells the target of a leadership transfer to start an election, once its log is complete.
             ///
-            /// Macro `SendTimeoutNow()`, Raft.tla:763
+            /// Macro `SendTimeoutNow()`, Raft.tla:765
             fn send_timeout_now(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
@@ -4161,7 +4181,7 @@ mod model {
 
             /// Begins a leadership transfer. The leader takes no requests until its next quorum check, so that `to` catches up.
             ///
-            /// Macro `TransferLeadership(to)`, Raft.tla:771
+            /// Macro `TransferLeadership(to)`, Raft.tla:773
             fn transfer_leadership(
                 &mut self,
                 section: &mut rt::Section,
@@ -4177,7 +4197,7 @@ mod model {
             /// current term are committed, so that the voters of any two leaders differ by at most one server. A learner becomes a
             /// voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
             ///
-            /// Macro `HandleOrder(order)`, Raft.tla:780
+            /// Macro `HandleOrder(order)`, Raft.tla:782
             fn handle_order(
                 &mut self,
                 section: &mut rt::Section,
@@ -4270,7 +4290,7 @@ mod model {
             /// current term are committed, so that the voters of any two leaders differ by at most one server. A learner becomes a
             /// voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
             ///
-            /// Macro `HandleOrder(order)`, Raft.tla:780
+            /// Macro `HandleOrder(order)`, Raft.tla:782
             fn handle_order_2(
                 &mut self,
                 section: &mut rt::Section,
@@ -4346,7 +4366,7 @@ mod model {
             /// current term are committed, so that the voters of any two leaders differ by at most one server. A learner becomes a
             /// voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
             ///
-            /// Macro `HandleOrder(order)`, Raft.tla:780
+            /// Macro `HandleOrder(order)`, Raft.tla:782
             fn handle_order_3(
                 &mut self,
                 section: &mut rt::Section,
@@ -4414,7 +4434,7 @@ mod model {
             /// earlier rounds. Links are FIFO, so only a rejection from that round or a later one means that the retransmission
             /// failed.
             ///
-            /// Macro `HandleAppended(m)`, Raft.tla:808
+            /// Macro `HandleAppended(m)`, Raft.tla:810
             fn handle_appended(
                 &mut self,
                 section: &mut rt::Section,
@@ -4505,7 +4525,7 @@ mod model {
             /// ReadIndex protocol: they wait until a quorum confirms a new heartbeat round. `leads` means that the leader holds a
             /// lease, so no other leader can have committed anything and no round is needed.
             ///
-            /// Macro `HandleRequests(batch, origin)`, Raft.tla:840
+            /// Macro `HandleRequests(batch, origin)`, Raft.tla:842
             fn handle_requests(
                 &mut self,
                 section: &mut rt::Section,
@@ -4609,7 +4629,7 @@ mod model {
             /// ReadIndex protocol: they wait until a quorum confirms a new heartbeat round. `leads` means that the leader holds a
             /// lease, so no other leader can have committed anything and no round is needed.
             ///
-            /// Macro `HandleRequests(batch, origin)`, Raft.tla:840
+            /// Macro `HandleRequests(batch, origin)`, Raft.tla:842
             fn handle_requests_2(
                 &mut self,
                 section: &mut rt::Section,
@@ -4712,7 +4732,7 @@ mod model {
             /// Passes a follower's batch of client requests on to the leader, or redirects their clients. Without a leader the
             /// requests are dropped, and their clients retry.
             ///
-            /// Macro `ForwardRequests(batch)`, Raft.tla:868
+            /// Macro `ForwardRequests(batch)`, Raft.tla:870
             fn forward_requests(
                 &mut self,
                 section: &mut rt::Section,
@@ -4753,7 +4773,7 @@ mod model {
             /// Handles the leader's commit index, which is also the read index of the forwarded reads that come with it. The reads
             /// make the round trip so that a restarted follower cannot take the index for that of later reads.
             ///
-            /// Macro `HandleCommitted(m)`, Raft.tla:881
+            /// Macro `HandleCommitted(m)`, Raft.tla:883
             fn handle_committed(
                 &mut self,
                 section: &mut rt::Section,
@@ -4789,7 +4809,7 @@ mod model {
             /// A learner that returns with a retired disk catches up before it is bound. Until its log has the entry that adds it,
             /// a lagging peer can still dismiss it, and the binding would then lock out the server that replaces it.
             ///
-            /// Macro `HandleResponse(m, disk)`, Raft.tla:896
+            /// Macro `HandleResponse(m, disk)`, Raft.tla:898
             fn handle_response(
                 &mut self,
                 section: &mut rt::Section,
@@ -4832,7 +4852,7 @@ mod model {
             /// a later entry may add it again. A new server that a running cluster has yet to add must not found another one.
             /// A leader keeps its voters even while its only entry is unstable, because `Commit` needs them.
             ///
-            /// Macro `HandleStanding(theirs)`, Raft.tla:916
+            /// Macro `HandleStanding(theirs)`, Raft.tla:918
             fn handle_standing(
                 &mut self,
                 section: &mut rt::Section,
@@ -4869,7 +4889,7 @@ mod model {
 
             /// Starts an election for a leadership transfer. The successor of a removed leader may be the only voter.
             ///
-            /// Macro `HandleTimeoutNow(m)`, Raft.tla:925
+            /// Macro `HandleTimeoutNow(m)`, Raft.tla:927
             fn handle_timeout_now(
                 &mut self,
                 section: &mut rt::Section,
@@ -4888,7 +4908,7 @@ mod model {
 
             /// Handles a message from a server of this cluster, whose disk is `disk`.
             ///
-            /// Macro `HandleMessage(m, disk)`, Raft.tla:935
+            /// Macro `HandleMessage(m, disk)`, Raft.tla:937
             fn handle_message(
                 &mut self,
                 section: &mut rt::Section,
@@ -5025,7 +5045,7 @@ mod model {
             /// opinion of its disk. A leader lacks a committed entry only if other servers have lost data, and this server may
             /// then hold the last copy of that entry.
             ///
-            /// Macro `Receive(envelope)`, Raft.tla:968
+            /// Macro `Receive(envelope)`, Raft.tla:970
             fn receive(
                 &mut self,
                 section: &mut rt::Section,
@@ -5127,7 +5147,7 @@ mod model {
 
             /// Acts on an applied configuration: tells the removed members, and hands over if the leader itself is one of them.
             ///
-            /// Macro `AnnounceRemovals(before)`, Raft.tla:999
+            /// Macro `AnnounceRemovals(before)`, Raft.tla:1001
             fn announce_removals(
                 &mut self,
                 section: &mut rt::Section,
@@ -5324,7 +5344,7 @@ mod model {
                 value_2: Envelope,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                section.assert(false, "FALSE", "Raft.tla:322:14")?;
+                section.assert(false, "FALSE", "Raft.tla:324:14")?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
@@ -5353,7 +5373,7 @@ mod model {
             ) -> rt::Step<rt::Function<i64, Envelope>> {
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "Raft.tla:330:14")?;
+                section.assert(false, "FALSE", "Raft.tla:332:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -5438,7 +5458,7 @@ mod model {
                 value_2: rt::Seq<Submission>,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                section.assert(false, "FALSE", "Raft.tla:353:14")?;
+                section.assert(false, "FALSE", "Raft.tla:355:14")?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
@@ -5462,7 +5482,7 @@ mod model {
             ) -> rt::Step<rt::Seq<Replies>> {
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "Raft.tla:457:14")?;
+                section.assert(false, "FALSE", "Raft.tla:459:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -5703,7 +5723,7 @@ mod model {
                 value_2: Order,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(false, "FALSE", "Raft.tla:409:14")?;
+                section.assert(false, "FALSE", "Raft.tla:411:14")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -5771,7 +5791,7 @@ mod model {
             ) -> rt::Step<()> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(false, "FALSE", "Raft.tla:427:14")?;
+                section.assert(false, "FALSE", "Raft.tla:429:14")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -5839,7 +5859,7 @@ mod model {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "Raft.tla:446:14")?;
+                section.assert(false, "FALSE", "Raft.tla:448:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -5861,43 +5881,43 @@ mod model {
         /// The model's global variables, held in memory.
         #[derive(Clone)]
         pub struct Variables {
-            /// `network = [to \in Servers |-> [from \in Servers |-> <<>>]]`, replica.tla:42
+            /// `network = [to \in Servers |-> [from \in Servers |-> <<>>]]`, replica.tla:44
             pub network: rt::Shared<
                 rt::Function<i64, rt::Function<i64, rt::Seq<Envelope>>>,
             >,
-            /// `requests = [server \in Servers |-> <<>>]`, replica.tla:43
+            /// `requests = [server \in Servers |-> <<>>]`, replica.tla:45
             pub requests: rt::Shared<rt::Function<i64, rt::Seq<Request>>>,
-            /// `replies = [client \in Clients |-> <<>>]`, replica.tla:44
+            /// `replies = [client \in Clients |-> <<>>]`, replica.tla:46
             pub replies: rt::Shared<rt::Function<i64, rt::Seq<Replies>>>,
-            /// `events = Events`, replica.tla:45
+            /// `events = Events`, replica.tla:47
             pub events: rt::Shared<i64>,
-            /// `promises = [server \in Servers |-> {}]`, replica.tla:46
+            /// `promises = [server \in Servers |-> {}]`, replica.tla:48
             pub promises: rt::Shared<rt::Function<i64, rt::Set<i64>>>,
-            /// `origins = [server \in Servers |-> 0]`, replica.tla:47
+            /// `origins = [server \in Servers |-> 0]`, replica.tla:49
             pub origins: rt::Shared<rt::Function<i64, i64>>,
-            /// `marks = [server \in Servers |-> NoMark]`, replica.tla:48
+            /// `marks = [server \in Servers |-> NoMark]`, replica.tla:50
             pub marks: rt::Shared<rt::Function<i64, Mark>>,
-            /// `fates = [server \in {} |-> Dismissed]`, replica.tla:49
+            /// `fates = [server \in {} |-> Dismissed]`, replica.tla:51
             pub fates: rt::Shared<rt::Function<i64, rt::Str>>,
-            /// `identity` of `server`, replica.tla:51
+            /// `identity` of `server`, replica.tla:53
             pub identity: rt::OwnVariable<i64, Identity>,
-            /// `term` of `server`, replica.tla:51
+            /// `term` of `server`, replica.tla:53
             pub term: rt::OwnVariable<i64, i64>,
-            /// `vote` of `server`, replica.tla:51
+            /// `vote` of `server`, replica.tla:53
             pub vote: rt::OwnVariable<i64, i64>,
-            /// `log` of `server`, replica.tla:51
+            /// `log` of `server`, replica.tla:53
             pub log: rt::OwnVariable<i64, rt::Seq<Entry>>,
-            /// `snapshot` of `server`, replica.tla:51
+            /// `snapshot` of `server`, replica.tla:53
             pub snapshot: rt::OwnVariable<i64, Snapshot>,
-            /// `held` of `server`, replica.tla:51
+            /// `held` of `server`, replica.tla:53
             pub held: rt::OwnVariable<i64, rt::Function<i64, i64>>,
-            /// `leader` of `server`, replica.tla:51
+            /// `leader` of `server`, replica.tla:53
             pub leader: rt::OwnVariable<i64, i64>,
-            /// `configuration` of `server`, replica.tla:51
+            /// `configuration` of `server`, replica.tla:53
             pub configuration: rt::OwnVariable<i64, Configuration>,
-            /// `settled` of `server`, replica.tla:51
+            /// `settled` of `server`, replica.tla:53
             pub settled: rt::OwnVariable<i64, Configuration>,
-            /// `machine` of `server`, replica.tla:51
+            /// `machine` of `server`, replica.tla:53
             pub machine: rt::OwnVariable<i64, Machine>,
         }
 
@@ -5931,10 +5951,7 @@ mod model {
                     &constants.servers()?,
                     |server| Ok(constants.no_mark()),
                 )?;
-                let fates = rt::function(
-                    &rt::Set::<i64>::new(),
-                    |server| Ok(DISMISSED.clone()),
-                )?;
+                let fates = rt::Function::<i64, rt::Str>::new();
                 let identity = rt::OwnVariable::new(
                     &constants.servers()?,
                     |id: i64| Ok(constants.no_identity()),
@@ -5950,13 +5967,11 @@ mod model {
                 )?;
                 let snapshot = rt::OwnVariable::new(
                     &constants.servers()?,
-                    |id: i64| -> rt::Eval<Snapshot> { constants.no_snapshot() },
+                    |id: i64| Ok(constants.no_snapshot()),
                 )?;
                 let held = rt::OwnVariable::new(
                     &constants.servers()?,
-                    |id: i64| -> rt::Eval<rt::Function<i64, i64>> {
-                        constants.none_reached()
-                    },
+                    |id: i64| Ok(constants.none_reached()),
                 )?;
                 let leader = rt::OwnVariable::new(
                     &constants.servers()?,
@@ -5964,11 +5979,11 @@ mod model {
                 )?;
                 let configuration = rt::OwnVariable::new(
                     &constants.servers()?,
-                    |id: i64| -> rt::Eval<Configuration> { constants.no_configuration() },
+                    |id: i64| Ok(constants.no_configuration()),
                 )?;
                 let settled = rt::OwnVariable::new(
                     &constants.servers()?,
-                    |id: i64| -> rt::Eval<Configuration> { constants.no_configuration() },
+                    |id: i64| Ok(constants.no_configuration()),
                 )?;
                 let machine = rt::OwnVariable::new(
                     &constants.servers()?,
