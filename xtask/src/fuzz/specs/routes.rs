@@ -73,6 +73,9 @@ impl Route {
             .current_dir(directory)
             .output()?;
         let report: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
+
+        // One constraint breaks the symmetry on purpose. TLC trusts it, whereas `verify` may refute it and leave it out.
+        let has_false_symmetry = String::from_utf8_lossy(&output.stderr).contains("false-symmetry");
         fs::write(
             directory.join(format!("{self:?}.txt")),
             [output.stdout, output.stderr].concat(),
@@ -89,7 +92,7 @@ impl Route {
         Ok(RouteResult {
             route: self,
             outcome,
-            has_warning,
+            has_warning: has_warning || has_false_symmetry,
             has_resumed: false,
         })
     }
