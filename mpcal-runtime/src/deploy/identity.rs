@@ -4,7 +4,7 @@
 //! remembers the [lineage] of the log, as far as it has seen it. Two nodes [compare](protocol) their memories before any
 //! mailbox connects them, and a starting node does so with the peers that it can reach before it takes a step.
 //!
-//! A node with a new log [waits](first_start) for all peers that may remember another. The log also has a [record] of the
+//! A node with a new log [waits](first_start) for all its peers, which may remember another. The log also has a [record] of the
 //! node's constants and processes, whose [changes] the operator must accept.
 //!
 //! Members of open sets have [disk identities](super::membership) instead, and a [simpler comparison](members).
@@ -12,6 +12,7 @@
 mod changes;
 mod first_start;
 mod gatekeeper;
+mod hosts;
 mod late_log;
 mod lineage;
 mod members;
@@ -83,6 +84,15 @@ pub(super) fn guard(core: &Arc<NodeCore>, port: &Channels) -> Result<()> {
     core.resources.lock().gatekeeper = Some(gatekeeper.clone());
 
     let config = gatekeeper.config.clone();
+    let witness = gatekeeper.clone();
+    let server = Control::serve(
+        port.listener(hosts::CHANNEL),
+        core.known_nodes(),
+        config.clone(),
+        move |control, _, stage| Box::pin(witness.clone().name_hosts(control, stage)),
+    );
+    spawn(core, Box::pin(server));
+
     let server = Control::serve(
         port.listener(CHANNEL),
         core.known_nodes(),
@@ -95,7 +105,7 @@ pub(super) fn guard(core: &Arc<NodeCore>, port: &Channels) -> Result<()> {
 
 /// Records the start of this run, and compares the log with the memories of the reachable peers. Later calls do nothing.
 ///
-/// A new log waits for all peers that may remember another, for at most `limit`. The log must not be paused. One that is
+/// A new log waits for all peers, for at most `limit`. The log must not be paused. One that is
 /// not open yet is [late](late_log).
 pub(super) async fn establish(core: &NodeCore, limit: Option<Duration>) -> Result<()> {
     let gatekeeper = core.resources.lock().gatekeeper.clone();
@@ -120,7 +130,7 @@ pub(super) async fn establish(core: &NodeCore, limit: Option<Duration>) -> Resul
         spawn(core, Box::pin(storing));
         if needs_confirmation(core) && !gatekeeper.tolerates_loss {
             check_unique(core, &gatekeeper).await?;
-            first_start::await_peers(core, &gatekeeper, &peers_with_logs(core), limit).await?;
+            await_confirmation(core, &gatekeeper, limit).await?;
         }
 
         // The peers store this run only if it is confirmed soon after an exchange, so those of a long wait do not suffice.
@@ -211,16 +221,24 @@ fn expect_log(log: u64) -> Sighting {
     }
 }
 
-/// Returns the other fixed nodes that may keep a log.
-fn peers_with_logs(core: &NodeCore) -> Vec<NodeSpec> {
-    let nodes = &core.cluster.nodes;
-    let with_logs = core.plan.nodes_with_logs(&core.placement, nodes.len());
-    let peers = with_logs.into_iter().filter(|node| *node != core.index);
-    let names: BTreeSet<_> = peers.map(|node| &nodes[node].name).collect();
+/// Waits until all peers have confirmed that the node is new, or one has found a loss. Fails after `limit`, or if a process
+/// has run on another node.
+async fn await_confirmation(
+    core: &NodeCore,
+    gatekeeper: &Arc<Gatekeeper>,
+    limit: Option<Duration>,
+) -> Result<()> {
+    let mut peers = core.plan.fixed_nodes(&core.cluster.nodes, &core.placement);
+    peers.retain(|node| node.name != core.spec().name);
+    first_start::await_peers(core, gatekeeper, &peers, limit).await?;
 
-    let mut fixed = core.plan.fixed_nodes(nodes, &core.placement);
-    fixed.retain(|node| names.contains(&node.name));
-    fixed
+    let has_failed = gatekeeper.state.lock().failure.is_some();
+    if has_failed {
+        return Ok(());
+    }
+    let ids = changes::stateful_processes(core);
+    let hosts = gatekeeper.find_hosts(&peers, &ids).await;
+    changes::check_hosts(core, &hosts)
 }
 
 /// Returns the peers that may know this log.

@@ -96,10 +96,10 @@ impl Site {
         site
     }
 
-    /// Returns a site whose nodes with logs have run together, and are now stopped.
+    /// Returns a site whose nodes have run together, and are now stopped.
     async fn used() -> Self {
         let site = Self::new();
-        let nodes = site.start_together(["a", "b", "c"]).await;
+        let nodes = site.start_together(["a", "b", "c", "d"]).await;
 
         // The nodes store their sightings of each other just after they have started.
         sleep(PATIENCE / 2).await;
@@ -172,10 +172,10 @@ async fn new_nodes_confirm_each_other_in_any_order() {
         site.start(name).await.unwrap()
     };
 
-    // Nobody waits for `d`, which keeps no log.
     tokio::join!(
         start_after("c", Duration::ZERO),
         start_after("a", PATIENCE / 3),
+        start_after("d", PATIENCE / 2),
         start_after("b", PATIENCE)
     );
 }
@@ -270,7 +270,7 @@ async fn the_constants_may_change_before_the_first_step() {
     let mut site = Site::new();
     site.assert_waits("a").await;
     site.cluster.constants = Arc::new(5);
-    site.start_together(["a", "b", "c"]).await;
+    site.start_together(["a", "b", "c", "d"]).await;
 }
 
 #[tokio::test]
@@ -295,7 +295,7 @@ async fn a_process_that_moves_to_a_node_with_a_log_has_lost_its_state() {
     site.restart("a").await;
     site.cluster.nodes[0].processes.push(Value::Int(1));
     let error = site.refusal("a").await;
-    assert!(error.contains("`1`, which it last saw on `b`"), "{error}");
+    assert!(error.contains("`1`, which last ran on `b`"), "{error}");
 
     let id = id_after("--accept-loss", &error);
     site.cluster.settings.accept_loss.push(id);
@@ -325,4 +325,26 @@ async fn a_process_that_moves_to_a_new_node_has_lost_its_state() {
     let _witness = site.start("a").await.unwrap();
     let error = site.refusal("b").await;
     assert!(error.contains("has an old copy"), "{error}");
+}
+
+#[tokio::test]
+async fn a_process_that_moves_while_its_node_runs_has_lost_its_state() {
+    let mut site = Site::used().await;
+    let _peers = site.start_together(["a", "b", "c"]).await;
+
+    // Only the new host has the new layout, in which the old one has no durable state.
+    site.cluster.nodes[1].processes.clear();
+    site.cluster.nodes[3].processes.push(Value::Int(1));
+    let error = site.refusal("d").await;
+    assert!(error.contains("`1`, which last ran on `b`"), "{error}");
+}
+
+#[tokio::test]
+async fn a_new_log_waits_for_a_peer_that_has_had_durable_state() {
+    let mut site = Site::used().await;
+    let _peers = site.start_together(["a", "c"]).await;
+
+    site.cluster.nodes[1].processes = vec![Value::Int(3)];
+    site.cluster.nodes[3].processes = vec![Value::Int(1)];
+    site.assert_waits("d").await;
 }

@@ -27,7 +27,7 @@ pub(in crate::deploy) fn check_changes(core: &NodeCore) -> Result<()> {
 
     let refusals = [
         refuse_constants(core, &facts),
-        refuse_moved_processes(core, &facts),
+        refuse_moved_processes(core, &facts.hosts),
         refuse_processes(core, &facts),
     ];
     let refusals: Vec<_> = refusals.into_iter().flatten().collect();
@@ -86,23 +86,38 @@ fn constants(plan: &Plan) -> BTreeMap<String, Constant> {
 }
 
 /// Returns the ids of the node's processes. A declaration may be renamed, so its name does not count.
-fn own_processes(core: &NodeCore) -> BTreeSet<Value> {
+pub(super) fn own_processes(core: &NodeCore) -> BTreeSet<Value> {
     let local = (0..core.placement.len()).filter(|process| core.is_local(*process));
     local
         .map(|process| core.plan.processes[process].id.clone())
         .collect()
 }
 
-/// Returns the ids of the node's processes whose durable state is on another node, each with the name of that node.
-fn moved_processes<'f>(core: &NodeCore, facts: &'f Facts) -> BTreeMap<Value, &'f str> {
+/// Returns the ids of the node's processes that may have durable state.
+pub(super) fn stateful_processes(core: &NodeCore) -> Vec<Value> {
+    let local = core.plan.stateful.iter().filter(|it| core.is_local(**it));
+    local
+        .map(|process| core.plan.processes[*process].id.clone())
+        .collect()
+}
+
+/// Returns the entries of `hosts` for the node's processes whose durable state is on another node.
+fn moved_processes(core: &NodeCore, hosts: &BTreeMap<Value, String>) -> BTreeMap<Value, String> {
     let mut moved = BTreeMap::new();
-    for &process in core.plan.stateful.iter().filter(|it| core.is_local(**it)) {
-        let id = &core.plan.processes[process].id;
-        if let Some(host) = facts.hosts.get(id).filter(|it| **it != core.spec().name) {
-            moved.insert(id.clone(), host.as_str());
+    for id in stateful_processes(core) {
+        if let Some(host) = hosts.get(&id).filter(|it| **it != core.spec().name) {
+            moved.insert(id, host.clone());
         }
     }
     moved
+}
+
+/// Fails if `hosts`, which the peers have reported, shows that a process has moved without its state.
+pub(super) fn check_hosts(core: &NodeCore, hosts: &BTreeMap<Value, String>) -> Result<()> {
+    match refuse_moved_processes(core, hosts) {
+        Some(refusal) => Err(Error::new(refusal)),
+        None => Ok(()),
+    }
 }
 
 fn refuse_constants(core: &NodeCore, facts: &Facts) -> Option<String> {
@@ -132,15 +147,15 @@ fn refuse_constants(core: &NodeCore, facts: &Facts) -> Option<String> {
     ))
 }
 
-fn refuse_moved_processes(core: &NodeCore, facts: &Facts) -> Option<String> {
-    let moved = moved_processes(core, facts);
+fn refuse_moved_processes(core: &NodeCore, hosts: &BTreeMap<Value, String>) -> Option<String> {
+    let moved = moved_processes(core, hosts);
     if moved.is_empty() {
         return None;
     }
 
     let settings = &core.cluster.settings;
     let problem = format!(
-        "the node `{}` lacks the durable state of the processes {}, which it last saw on {}",
+        "the node `{}` lacks the durable state of the processes {}, which last ran on {}",
         core.spec().name,
         list(moved.keys()),
         list(BTreeSet::from_iter(moved.values()))
@@ -168,7 +183,7 @@ fn refuse_processes(core: &NodeCore, facts: &Facts) -> Option<String> {
     let earlier = facts.processes.as_ref()?;
 
     // A moved process has a refusal of its own.
-    let moved = moved_processes(core, facts);
+    let moved = moved_processes(core, &facts.hosts);
     let mut current = own_processes(core);
     current.retain(|id| !moved.contains_key(id));
     if current == *earlier {

@@ -1,7 +1,9 @@
 //! The first start on an empty directory, which a node cannot tell from the loss of its disk.
 //!
-//! Any one peer may be the only one that remembers an earlier log, so a majority is not enough: the node waits for every
-//! peer that may keep a log. It answers exchanges meanwhile, so nodes that are all new confirm each other in any order. Its
+//! Any one peer may be the only one that remembers an earlier log, so a majority is not enough. Even a peer
+//! without durable state may have had some under an earlier cluster file, so the node waits for every fixed node.
+//!
+//! It answers exchanges meanwhile, so nodes that are all new confirm each other in any order. Its
 //! [record](super::record) says that the log is new until the wait has ended, so a restart repeats the wait.
 
 use std::collections::BTreeMap;
@@ -26,7 +28,8 @@ const MAX_RETRY: Duration = Duration::from_secs(1);
 /// The interval at which a waiting node updates its status. A shorter wait is not logged.
 const STATUS_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The time between two warnings of a waiting node.
+/// The time until the first warning of a waiting node, and between the later ones.
+const FIRST_WARNING: Duration = Duration::from_secs(10);
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Fails if the operator calls the node new although it has run. The flag thus cannot stay in a service file, where it
@@ -114,7 +117,7 @@ pub(in crate::deploy) async fn report_wait(
 ) -> Error {
     let status = core.health.begin_wait();
     let started = host::now();
-    let mut warned = started;
+    let mut next_warning = started + FIRST_WARNING;
     let mut logged = String::new();
     loop {
         host::sleep(STATUS_INTERVAL).await;
@@ -136,9 +139,9 @@ pub(in crate::deploy) async fn report_wait(
         if limit.is_some_and(|limit| now - started >= limit) {
             return Error::new(message);
         }
-        if now - warned >= WARNING_INTERVAL {
+        if now >= next_warning {
             log_warning(&message);
-            warned = now;
+            next_warning = now + WARNING_INTERVAL;
         } else if message != logged {
             tracing::info!("{message}");
         }

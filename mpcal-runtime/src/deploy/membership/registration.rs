@@ -175,10 +175,13 @@ impl Registration {
             return Ok(Refusal::of_old_copy());
         }
 
-        // A fixed node that stored a run which another then refused would accuse the member's latest log.
+        // A fixed node that stored a run which it or another then refused would accuse the member's latest log.
         let reports = async {
             let mut decisions = self.undecided.subscribe();
             drop(decisions.wait_for(BTreeSet::is_empty).await);
+            while !self.is_admitted_by(&node.name) {
+                host::sleep(self.config.reconnect_after).await;
+            }
             log.keep_reporting(&node.address).await;
         };
         tokio::select! {
@@ -202,12 +205,16 @@ impl Registration {
         Ok(Refusal { reason, is_final })
     }
 
+    fn is_admitted_by(&self, node: &str) -> bool {
+        self.admitted_by.lock().contains(node)
+    }
+
     fn request(&self, node: &str) -> Request {
         let ids = self.entry.ids.iter();
         let disks = ids.filter_map(|id| Some((id.clone(), self.disks.as_ref()?.get(id)?)));
         let continuity = Continuity {
             disks: disks.collect(),
-            is_reconnecting: self.admitted_by.lock().contains(node),
+            is_reconnecting: self.is_admitted_by(node),
         };
 
         if continuity == Continuity::default() {
