@@ -129,7 +129,8 @@ impl Relay {
     /// Starts the Raft server. The replacement of a lost replica also waits until its donor has admitted it.
     async fn join(&self, mut config: Config) -> Result<Replica<Backlog>> {
         // The node has established that its own log is not lost, so that log can vouch for the Raft server's.
-        if !self.notes.has_joined.load() {
+        // A log of release 0.1.5 lacks the note, but may have a read position.
+        if !self.notes.has_joined.load() && self.recovered.read == 0 {
             config = config.assume_new();
         }
         if self.notes.inherited_count.load() != UNKNOWN_COUNT {
