@@ -339,15 +339,10 @@ impl EtcdService {
         }
     }
 
-    /// Returns `true` if the cluster's secret keeps anonymous clients out while authentication is disabled.
-    pub(super) fn requires_bootstrap_login(&self) -> bool {
-        self.settings.consensus.requires_secret() && !self.settings.api.allow_anonymous
-    }
-
     /// Checks `needs` against this server's store, which is not copied if the server admits everyone.
     fn check_locally(&self, caller: &Caller, needs: &[Need]) -> Result<i64, EtcdError> {
         let (version, policy) = self.state.inspect(|store| self.auth.policy(store));
-        match policy.is_enabled || self.requires_bootstrap_login() {
+        match policy.is_enabled || self.settings.requires_bootstrap_login() {
             true => self.check(&self.state.now(), caller, needs),
             false => Ok(version),
         }
@@ -364,7 +359,7 @@ impl EtcdService {
             if !user.is_root() && !needs.iter().all(|need| need.is_met(name, user, store)) {
                 return Err(PERMISSION_DENIED);
             }
-        } else if self.requires_bootstrap_login() && !caller.certificate.is_verified {
+        } else if self.settings.requires_bootstrap_login() && !caller.certificate.is_verified {
             let secrets = self.settings.consensus.client_secrets();
             self.claims(caller, secrets)?.ok_or(USER_EMPTY)?;
         }
@@ -443,7 +438,7 @@ impl EtcdService {
             !listener.monitoring_only && !listener.verifies_clients()
         };
         if !is_enabled
-            && self.requires_bootstrap_login()
+            && self.settings.requires_bootstrap_login()
             && self.settings.api.listeners.iter().any(is_open)
         {
             tracing::info!(

@@ -47,7 +47,7 @@ impl EtcdService {
 
         // The cluster's secret is no part of a backup.
         let caveats = Caveats {
-            lacks_login: self.requires_bootstrap_login() && !self.auth.is_enabled(&store),
+            lacks_login: self.settings.requires_bootstrap_login() && !self.auth.is_enabled(&store),
             may_be_stale,
         };
         let header = self.header(state::revision(&store));

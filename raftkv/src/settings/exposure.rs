@@ -54,6 +54,12 @@ impl Settings {
         warnings
     }
 
+    /// Returns `true` if the cluster's secret keeps anonymous clients out while authentication is disabled.
+    #[must_use]
+    pub fn requires_bootstrap_login(&self) -> bool {
+        self.consensus.requires_secret() && !self.api.allow_anonymous
+    }
+
     /// Returns `true` if the operator has set up any authentication of clients. raftkv's own protocol then admits only
     /// clients that know the cluster's secret.
     pub(crate) fn guards_clients(&self, has_users: bool) -> bool {

@@ -10,7 +10,7 @@ use raftkv::backup::{self, Header, Reader};
 use raftkv::cluster;
 use raftkv::config::{self, Options};
 use raftkv::etcd::enable_root_login;
-use raftkv::settings::ConsensusSettings;
+use raftkv::settings::Settings;
 
 /// Options of `raftkv snapshot restore`. Those that `etcdutl` also has take their names from it.
 #[derive(Args)]
@@ -67,7 +67,7 @@ struct Member {
 
 impl Arguments {
     /// Fails unless the options answer for each caveat in the `header` of the backup.
-    fn check_caveats(&self, header: &Header, settings: &ConsensusSettings) -> Result<()> {
+    fn check_caveats(&self, header: &Header, settings: &Settings) -> Result<()> {
         let file = self.file.display();
         ensure!(
             !header.may_be_stale || self.allow_stale,
@@ -76,7 +76,7 @@ impl Arguments {
         );
 
         // A cluster file's secret keeps anonymous clients out as well.
-        let has_login = self.root_password_file.is_some() || settings.secret.is_some();
+        let has_login = self.root_password_file.is_some() || settings.requires_bootstrap_login();
         if has_login || self.without_authentication {
             return Ok(());
         }
@@ -85,16 +85,15 @@ impl Arguments {
             "the source of {file} needed a login that the backup does not enforce, so anybody could read its keys: enable \
              authentication with --root-password-file, or pass --without-authentication"
         );
-        if header.lacks_login.is_none() && header.source == "etcd" {
-            eprintln!(
-                "warning: {file} does not record whether etcd needed a login, and authentication is disabled: restore \
-                 with --root-password-file to enable it"
-            );
-        }
+        ensure!(
+            header.lacks_login.is_some() || header.source != "etcd",
+            "{file} was imported by a release that did not record whether etcd needed a login: enable authentication \
+             with --root-password-file, or pass --without-authentication"
+        );
         Ok(())
     }
 
-    fn settings(&self) -> Result<ConsensusSettings> {
+    fn settings(&self) -> Result<Settings> {
         let Member {
             name,
             data_dir,
@@ -122,7 +121,7 @@ impl Arguments {
                 .try_for_each(|value| options.set_flag(flag, value))?;
         }
         if let Some((path, id)) = self.config.as_ref().zip(self.id) {
-            return Ok(config::load_settings(path, id, &mut options)?.consensus);
+            return config::load_settings(path, id, &mut options);
         }
         if let Some(members) = initial_cluster {
             // Nothing listens here, but a server with peers must name an address.
@@ -133,12 +132,13 @@ impl Arguments {
                 "--initial-cluster has both http and https URLs: use one scheme for all peers"
             );
         }
-        let mut settings = options.settings()?.consensus;
+        let mut settings = options.settings()?;
         let is_secure = initial_cluster
             .iter()
             .chain(initial_advertise_peer_urls)
             .any(|urls| urls.contains("https://"));
         settings
+            .consensus
             .initial_cluster
             .iter_mut()
             .for_each(|member| member.is_secure = is_secure);
@@ -152,8 +152,8 @@ pub(super) async fn run(arguments: &Arguments) -> Result<()> {
         (bump > 0) == arguments.mark_compacted,
         "--bump-revision and --mark-compacted must be given together"
     );
-    let mut settings = arguments.settings()?;
-    let existed = check_empty(&settings.data)?;
+    let settings = arguments.settings()?;
+    let existed = check_empty(&settings.consensus.data)?;
     let unreadable = || format!("cannot read {}", arguments.file.display());
     let mut reader =
         Reader::open(&arguments.file, !arguments.skip_hash_check).with_context(unreadable)?;
@@ -161,7 +161,9 @@ pub(super) async fn run(arguments: &Arguments) -> Result<()> {
     let mut store = backup::restore(&mut reader, bump).with_context(unreadable)?;
     let key_count = store.keys.len();
     let revision = store.compacted;
+
     // Servers with different contents must never take each other for members of one cluster.
+    let mut settings = settings.consensus;
     settings.token = format!("{} {} {revision}", settings.token, reader.checksum());
     if let Some(path) = &arguments.root_password_file {
         let text =

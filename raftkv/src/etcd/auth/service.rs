@@ -149,7 +149,7 @@ impl auth_server::Auth for EtcdService {
                 .filter(|_| request.name == ROOT && !self.settings.api.allow_anonymous);
             match secret {
                 Some(secret) => Claims::issue(request.name, 0, secret),
-                None if self.requires_bootstrap_login() => {
+                None if self.settings.requires_bootstrap_login() => {
                     let reason = "only root with the password of `raftkv root-password` can log in";
                     return Err(refuse(reason).into());
                 }

@@ -364,6 +364,11 @@ fn bad_files_and_options_are_refused_and_leave_nothing_behind() -> Result<()> {
             "--skip-hash-check",
             "in a backup of revision 2",
         ),
+        (
+            edited(b"\"source\":\"raftkv\"", b"\"source\":  \"etcd\""),
+            "--skip-hash-check",
+            "did not record whether etcd needed a login",
+        ),
         (Vec::new(), "", "not a backup of raftkv"),
         (bbolt, "", "a snapshot of etcd"),
         (FORMAT_1.to_vec(), "--bump-revision 5", "--mark-compacted"),
