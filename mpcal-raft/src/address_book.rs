@@ -184,7 +184,7 @@ mod tests {
 
     /// Returns the addresses at which `book` seeks the silent peer 2, whose record has the address `stored`.
     async fn sought(book: &mut AddressBook, stored: &str) -> [String; 2] {
-        let mut configuration = model::constants(0).no_configuration().unwrap();
+        let mut configuration = model::constants(0).no_configuration();
         let member = Member {
             disk: 1,
             promotes: false,

@@ -42,7 +42,7 @@ pub(crate) struct Storage {
 
 impl Storage {
     pub(crate) fn open(wal: &Wal, group: &str, constants: &Constants) -> Result<Self> {
-        let snapshot = constants.no_snapshot().map_err(Error::bug)?;
+        let snapshot = constants.no_snapshot();
         Ok(Self {
             identity: variable(wal, group, "identity", constants.no_identity())?,
             term: variable(wal, group, "term", 0)?,
@@ -65,7 +65,7 @@ impl Storage {
         constants: &Constants,
         may_found: bool,
     ) -> Result<()> {
-        let snapshot = constants.no_snapshot().map_err(Error::bug)?;
+        let snapshot = constants.no_snapshot();
         let mut storage = self.clone();
         let erased = atomically(|section| {
             storage
