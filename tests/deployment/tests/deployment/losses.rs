@@ -14,10 +14,10 @@ use mpcal_runtime::value::Str;
 use mpcal_runtime::wal::WalConfig;
 use mpcal_runtime::{MappingMacro, NodeConfig, StepLog};
 
-use crate::durable_replication::old::{self, Constants};
-use crate::durable_replication::{deployment, sell, warnings_of};
+use crate::durable_replication::tills::{self, Constants};
+use crate::durable_replication::{assert_refused, deployment, sell, warnings_of};
 use crate::links::post::{self, WriterHandle};
-use crate::warnings::{LIMIT, Warnings};
+use crate::warnings::LIMIT;
 
 pub(crate) mod depot {
     mpcal_runtime::include_model!("depot");
@@ -83,7 +83,7 @@ fn a_caller_learns_that_a_reply_was_dropped() {
 fn a_finished_node_names_the_inboxes_that_it_has_not_reached() {
     // A reader that has connected and then closed its port may have finished normally.
     for (has_connected, has_reader) in [(false, false), (true, false), (true, true)] {
-        let warnings = warnings_of(async {
+        warnings_of(async {
             let deployment = post::deployment();
             let mut running = deployment.start_all(&deployment.loopback(7000)?).await?;
             let requests = running
@@ -99,38 +99,38 @@ fn a_finished_node_names_the_inboxes_that_it_has_not_reached() {
 
             requests.send(1).await;
             requests.send(0).await;
-            running.take("writer-ann")?.run_until(pending()).await?;
+            let exit = running.take("writer-ann")?.run_until(pending()).await;
+            let error = exit.err().map(|error| error.to_string());
+            let error = error.unwrap_or_default();
+            assert_eq!(error.is_empty(), has_connected, "{error}");
+            assert_eq!(
+                error.contains("reliable messages to `bounded[0]` may be lost"),
+                !has_connected,
+                "{error}"
+            );
             Ok(())
         });
-        assert_eq!(
-            warnings.contains("reliable messages to `bounded[0]` may be lost"),
-            !has_connected,
-            "{warnings}"
-        );
     }
 }
 
 #[test]
-fn certificates_without_statements_are_reported() {
+fn certificates_without_statements_are_refused() {
     let certify = |till: &BindContext<Constants, i64>| {
         let keys = (1..=3).map(|id| (i64::from(id), SigningKey::from_bytes(&[id; 32])));
         till.certified::<_, i64, i64, bool>(&Keyring::new(keys, []), [], 2)?;
         Ok(Shared::new(0))
     };
-    let first = old::deployment().bind_total(certify);
+    let first = tills::deployment().bind_total(certify);
+    let unwritten = first.clone().bind_limit(certify);
+    let written = first.bind_sold(certify);
 
-    let [unwritten, written] =
-        [first.clone().bind_limit(certify), first.bind_sold(certify)].map(|deployment| {
-            warnings_of(async {
-                deployment.start_all(&deployment.loopback(7000)?).await?;
-                Ok(())
-            })
-        });
-    assert!(
-        unwritten.contains("no process signs on `limit`"),
-        "{unwritten}"
-    );
-    assert_eq!(written, "");
+    let warnings = warnings_of(async {
+        let cluster = written.loopback(7000)?;
+        assert_refused(&unwritten, &cluster, "no process signs on `limit`").await;
+        written.start_all(&cluster.data("other")).await?;
+        Ok(())
+    });
+    assert_eq!(warnings, "");
 }
 
 #[test]
