@@ -52,7 +52,7 @@ impl Compilation {
         // Bisection finds the few candidates that change a type without one inference for each of the others.
         let mut typed = own;
         let mut adopted: Vec<&Expr> = Vec::new();
-        let mut groups: Vec<&[&Expr]> = vec![&candidates];
+        let mut groups = vec![candidates.as_slice()];
         while let Some(group) = groups.pop() {
             let extended = [adopted.as_slice(), group].concat();
             if let Some(more) = adopt(&extended) {
