@@ -98,7 +98,20 @@ impl Relay {
             let is_own = epoch.is_none_or(|epoch| epoch.code == self.reader.code());
             is_own.then_some(())
         };
-        Ok(replica.wait_for(is_current).await?)
+
+        // A reader reports its obstacle when it takes its turn.
+        let is_reported = !self.reader.is_reading() && replica.read_stale(is_current)?.is_none();
+        if is_reported {
+            self.report_obstacle(
+                "the readers run another version of the model, or have other constants; run one version on all replicas",
+            );
+        }
+
+        replica.wait_for(is_current).await?;
+        if is_reported {
+            self.obstacle.lock().take();
+        }
+        Ok(())
     }
 
     /// Passes the committed entries to the critical sections, and takes part in the audits. `positions` has the number
@@ -223,8 +236,9 @@ impl Relay {
             )))
         } else {
             Some(Turn::Wait(format!(
-                "it has read {count} entries, and the replicas {{{}}} would apply the next differently, because of \
-                 their version of the model or their constants; run one version on all replicas",
+                "it has read {count} entries, and the replicas {{{}}} have not started, or would apply the next \
+                 differently because of their version of the model or their constants; let every replica read every \
+                 entry with the old version, and then start all with the new one",
                 agreement.differing(code, &self.members).join(", ")
             )))
         }
