@@ -22,12 +22,12 @@ use crate::warnings::{LIMIT, Warnings};
 
 mod old {
     mpcal_runtime::include_model!("ledger_old");
-    impl Link for super::Mailboxes<i64, M> {}
+    impl Link for super::Mailboxes<i64, Message> {}
 }
 
 mod new {
     mpcal_runtime::include_model!("ledger_new");
-    impl Link for super::Mailboxes<i64, M> {}
+    impl Link for super::Mailboxes<i64, Message> {}
 }
 
 fn config(model: Identity) -> MailboxConfig {
@@ -41,7 +41,7 @@ fn config(model: Identity) -> MailboxConfig {
     }
 }
 
-fn old_mailboxes(delivery: Delivery) -> MailboxesBuilder<i64, old::M> {
+fn old_mailboxes(delivery: Delivery) -> MailboxesBuilder<i64, old::Message> {
     Mailboxes::builder(&MailboxConfig {
         delivery,
         ..config(old::Constants {}.identity())
@@ -50,7 +50,7 @@ fn old_mailboxes(delivery: Delivery) -> MailboxesBuilder<i64, old::M> {
 }
 
 /// Only the new version accepts other versions, so the old nodes need no preparation.
-fn new_mailboxes(delivery: Delivery) -> MailboxesBuilder<i64, new::M> {
+fn new_mailboxes(delivery: Delivery) -> MailboxesBuilder<i64, new::Message> {
     let config = MailboxConfig {
         delivery,
         ..config(new::Constants {}.identity())
@@ -60,21 +60,21 @@ fn new_mailboxes(delivery: Delivery) -> MailboxesBuilder<i64, new::M> {
         .accept_other_versions(true)
 }
 
-fn old_put(id: i64) -> old::M {
-    old::M {
+fn old_put(id: i64) -> old::Message {
+    old::Message {
         id,
         r#type: "put".into(),
     }
 }
 
-fn new_put(id: i64) -> new::M {
-    new::M::Put { hops: 0, id }
+fn new_put(id: i64) -> new::Message {
+    new::Message::Put { hops: 0, id }
 }
 
 /// A message that the old version cannot hold, because its new field differs from the default.
-const FORWARDED: new::M = new::M::Put { hops: 5, id: 9 };
+const FORWARDED: new::Message = new::Message::Put { hops: 5, id: 9 };
 
-const AUDIT: new::M = new::M::Audit { total: 9 };
+const AUDIT: new::Message = new::Message::Audit { total: 9 };
 
 pub async fn send<K: Data, M: Data>(mailboxes: &Mailboxes<K, M>, to: K, message: M) {
     commit(|section| mailboxes.clone().write(section, &to, message.clone()))
@@ -169,7 +169,7 @@ async fn client(done: Arc<Notify>) -> io::Result<()> {
     let replies = async {
         for id in 1..=REQUESTS {
             let reply = receive(&net, 0).await;
-            assert!(matches!(reply, new::M::Put { id: answered, .. } if answered == id));
+            assert!(matches!(reply, new::Message::Put { id: answered, .. } if answered == id));
         }
     };
     tokio::join!(requests, replies);
@@ -231,7 +231,7 @@ async fn a_new_field_that_differs_from_its_default_waits_for_the_upgrade() {
     assert_waits_for_the_upgrade(FORWARDED).await;
 }
 
-async fn assert_waits_for_the_upgrade(held: new::M) {
+async fn assert_waits_for_the_upgrade(held: new::Message) {
     let warnings = Warnings::capture();
     let (socket, address) = listener().await;
     let receiver = old_mailboxes(Delivery::Reliable)
@@ -342,7 +342,7 @@ async fn a_retransmission_is_translated_for_a_receiver_that_was_rolled_back() {
 async fn mailboxes_are_found_after_the_type_of_their_indices_has_changed() {
     let (socket, address) = listener().await;
     let config = MailboxConfig::default();
-    let indices = [new::MType::Audit, new::MType::Put];
+    let indices = [new::MessageType::Audit, new::MessageType::Put];
     let receiver = Mailboxes::<_, i64>::builder(&config)
         .listener(socket)
         .local(indices)
@@ -354,7 +354,7 @@ async fn mailboxes_are_found_after_the_type_of_their_indices_has_changed() {
         .open()
         .unwrap();
     send(&sender, put, 7_i64).await;
-    assert_eq!(receive(&receiver, new::MType::Put).await, 7);
+    assert_eq!(receive(&receiver, new::MessageType::Put).await, 7);
 }
 
 /// Asserts that a node of the old version and `sender` refuse each other, and that both log `reason`.
@@ -425,13 +425,12 @@ async fn nodes_that_would_misread_messages_without_a_schema_are_refused() {
         .local([1])
         .open()
         .unwrap();
-    let mut sender = Mailboxes::<i64, (i32, String)>::builder(&config)
+    let sender = Mailboxes::<i64, (i32, String)>::builder(&config)
         .peers(&book([1], address))
         .open()
         .unwrap();
 
-    let step = commit(|section| sender.write(section, &1, (5, String::new())));
-    step.await.unwrap();
+    assert!(sender.try_send(&1, &(5, String::new())));
     warnings.expect(2, "have no schema").await;
 }
 
@@ -440,7 +439,7 @@ async fn it_suffices_that_the_new_version_lists_the_old_hash() {
     let old = old::Constants {}.identity();
     let new = new::Constants {}.identity();
     let (socket, address) = listener().await;
-    let receiver = Mailboxes::<i64, old::M>::builder(&config(old))
+    let receiver = Mailboxes::<i64, old::Message>::builder(&config(old))
         .listener(socket)
         .local([1])
         .open()
