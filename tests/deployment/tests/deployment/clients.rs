@@ -12,9 +12,7 @@ use mpcal_runtime::resource::AnswerError;
 use tempfile::tempdir;
 use tokio::time::timeout;
 
-use self::desk::{
-    AliasesHandle, ChatterHandle, JobsHandle, OrdersRead, PairsHandle, WatcherHandle,
-};
+use self::desk::{AliasesHandle, ChatterHandle, JobsHandle, PairsHandle, Request, WatcherHandle};
 use crate::warnings::{LIMIT, Warnings};
 
 pub(crate) mod desk {
@@ -63,7 +61,7 @@ async fn run_jobs(count: i64) -> Result<()> {
 
     assert!(
         orders
-            .call(OrdersRead { count }, Duration::from_secs(2))
+            .call(Request { count }, Duration::from_secs(2))
             .await?
     );
     Ok(())
@@ -86,17 +84,14 @@ async fn a_request_outside_the_declared_set_is_refused() -> Result<()> {
     let node = start("jobs", data.path()).await?;
     let orders = node.process::<JobsHandle>(2)?.orders()?;
 
-    let error = orders
-        .call(OrdersRead { count: 0 }, LIMIT)
-        .await
-        .unwrap_err();
+    let error = orders.call(Request { count: 0 }, LIMIT).await.unwrap_err();
     assert!(
         error
             .to_string()
             .starts_with("the request [count |-> 0] is refused"),
         "{error}"
     );
-    assert!(orders.send(OrdersRead { count: -1 }).await.is_err());
+    assert!(orders.send(Request { count: -1 }).await.is_err());
     Ok(())
 }
 

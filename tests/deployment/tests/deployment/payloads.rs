@@ -10,15 +10,15 @@ use mpcal_runtime::value::Str;
 use tempfile::tempdir;
 use tokio::time::timeout;
 
-use self::parcels::{EchoHandle, ReceiverHandle, RequestsRead, SenderHandle};
+use self::parcels::{EchoHandle, ReceiverHandle, Request, SenderHandle};
 use crate::warnings::{LIMIT, Warnings};
 
 mod parcels {
     mpcal_runtime::include_model!("parcels");
 }
 
-fn request(size: usize, share: i64) -> RequestsRead {
-    RequestsRead {
+fn request(size: usize, share: i64) -> Request {
+    Request {
         text: Str::from("x".repeat(size)),
         share,
     }
