@@ -15,7 +15,7 @@ mod plain;
 
 use std::fmt::Write;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 use fixture::{ExpectedEnd, Fixture};

@@ -41,7 +41,7 @@ fn dynamic_and_typed_values_agree_with_tlc() {
     // `Nil` is used together with integers, so it is an integer in Rust. In TLC it is a model value.
     let constants = std::sync::Arc::new(mixed::Constants {
         nil: -1,
-        start: 5.to_value(),
+        start: mixed::AnyValue::Int(5),
     });
     let variables = mixed::Variables::new(&constants).expect("the variables can be initialized");
     let mut node = mpcal_runtime::Node::new();

@@ -4,7 +4,6 @@
 //! fixture's `rust` expectation. Model checking the generated code must find the same states as the interpreter.
 
 use std::collections::HashMap;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 

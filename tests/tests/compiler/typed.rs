@@ -257,10 +257,10 @@ impl Random for optional::Role {
     }
 }
 
-impl Random for optional::IntOrNil {
+impl Random for optional::IntOrNone {
     fn random(numbers: &mut RandomSource) -> Self {
         if bool::random(numbers) {
-            Self::Nil
+            Self::None
         } else {
             Self::Some(i64::random(numbers))
         }
@@ -523,8 +523,8 @@ fn typed_values_behave_like_dynamic_values(tools: Option<&Tools>) {
     agree::<Set<(i64, bool)>>(oracle, 9);
     agree::<optional::Role>(oracle, 10);
     agree::<Set<optional::Role>>(oracle, 11);
-    agree::<optional::IntOrNil>(oracle, 12);
-    agree::<Set<optional::IntOrNil>>(oracle, 13);
+    agree::<optional::IntOrNone>(oracle, 12);
+    agree::<Set<optional::IntOrNone>>(oracle, 13);
     agree::<Set<raft::MessageKind>>(oracle, 14);
     agree::<raft::Entry>(oracle, 15);
     agree::<raft::Message>(oracle, 16);
@@ -577,7 +577,7 @@ fn typed_functions_behave_like_dynamic_functions(tools: Option<&Tools>) {
     agree::<bool, i64>(oracle, 2);
     agree::<Str, Set<i64>>(oracle, 3);
     agree::<optional::Role, i64>(oracle, 4);
-    agree::<optional::IntOrNil, i64>(oracle, 5);
+    agree::<optional::IntOrNone, i64>(oracle, 5);
     agree::<raft::MessageKind, Seq<i64>>(oracle, 6);
     agree::<(i64, bool), i64>(oracle, 7);
     if let Some(tools) = tools {

@@ -25,7 +25,7 @@ mod store {
             write { yield Append($variable, $value); }
           }
           mapping macro Answers {
-            read { assert FALSE; yield [number |-> 0, content |-> 0]; }
+            read { assert FALSE; yield Head($variable); }
             write { yield Append($variable, $value); }
           }
           archetype Keeper(ref requests, ref answers)

@@ -65,9 +65,9 @@ mod renamed {
 /// A model with an optional value and a value of a union type.
 mod kinds {
     mpcal_macros::mpcal! { r#"--mpcal Kinds {
-      define { Nil == CHOOSE x : x \notin Int }
-      archetype Writer(ref owner, ref mixed) { write: await owner = Nil; owner := 1; mixed := {1}; }
-      variables owner = Nil, mixed = 0;
+      define { None == CHOOSE x : x \notin Int }
+      archetype Writer(ref owner, ref mixed) { write: await owner = None; owner := 1; mixed := {1}; }
+      variables owner = None, mixed = 0;
       process (writer = 1) == instance Writer(ref owner, ref mixed);
     }"# }
 }
@@ -368,7 +368,7 @@ async fn the_byte_level_hook_does_not_repeat_a_migration() {
 #[test]
 fn mailboxes_find_the_schema_of_every_generated_type() {
     type All = (
-        kinds::IntOrNil,
+        kinds::IntOrNone,
         kinds::IntOrSet,
         new::Job,
         new::MessageRead,
