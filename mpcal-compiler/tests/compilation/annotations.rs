@@ -96,8 +96,8 @@ fn the_words_of_newer_annotations_stay_prose() {
 
 #[test]
 fn the_fixed_word_makes_an_annotation() {
-    assert!(commented(1, "@history: unstored;").has_history());
-    assert!(commented(1, "@fair: branches;").has_fair_branches());
+    assert!(commented("@history: unstored;").has_history());
+    assert!(commented("@fair: branches;").has_fair_branches());
 }
 
 #[test]
@@ -107,7 +107,7 @@ fn a_fixed_word_with_other_punctuation_is_reported() {
         "@history unstored;",
         "@fair:branches;",
     ] {
-        let codes = super::codes(&commented(1, attempt));
+        let codes = super::codes(&commented(attempt));
         assert_eq!(codes, ["ignored-annotation"; 3], "{attempt}");
     }
 }
