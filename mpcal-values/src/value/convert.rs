@@ -11,6 +11,7 @@ use serde::de::DeserializeOwned;
 use super::abridge::budget::{Collector, Kind};
 use super::changes::{Change, Changes, Parts};
 use super::delta::{Delta, DeltaSink, DeltaSource, collections, dynamic};
+use super::opaque::revision;
 use crate::{Atom, Eval, Function, Schema, Seq, Set, Slot, SortPrefix, Str, Value, abridged, fail};
 
 /// A Rust type that represents TLA+ values. All generated types implement it.
@@ -474,14 +475,19 @@ impl<K: Data, V: Data> Data for Function<K, V> {
         Some(Schema::Function(Box::new((K::schema()?, V::schema()?))))
     }
     fn from_value(value: &Value) -> Eval<Self> {
-        let mut typed = Function::new();
+        let mut typed = Self::new();
         match value {
             Value::Function(entries) => {
                 if let Some(typed) = clone_if_same_type(entries) {
                     return Ok(typed);
                 }
                 for (k, v) in entries.iter() {
-                    typed.insert(K::from_value(&k)?, V::from_value(v)?);
+                    let (k, v) = (K::from_value(&k)?, V::from_value(v)?);
+                    let has_other_value = || typed.get(&k).is_some_and(|other| *other != v);
+                    if let Err(reason) = revision::check_key(has_other_value) {
+                        return fail(reason.to_owned());
+                    }
+                    typed.insert(k, v);
                 }
             }
             Value::Seq(items) => {

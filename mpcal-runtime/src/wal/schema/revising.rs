@@ -55,8 +55,8 @@ mod tests {
 
     use super::*;
     use crate::base::encoding::decode;
-    use crate::value::Function;
     use crate::value::opaque::{MessagePack, Opaque, OpaqueSet};
+    use crate::value::{Data, Function};
 
     enum Keys {}
     impl<T: Serialize + DeserializeOwned> OpaqueSet<T> for Keys {
@@ -71,6 +71,10 @@ mod tests {
             let sent = Function::from_iter([(key([1, 2]), 1_i64), (key([2, 1]), value)]);
             let received = decode::<Function<Opaque<BTreeSet<u8>, Keys>, i64>>(&encode(&sent));
             assert_eq!(received.map(|function| function.len()), expected);
+
+            let converted =
+                Function::<Opaque<BTreeSet<u8>, Keys>, i64>::from_value(&sent.to_value());
+            assert_eq!(converted.ok().map(|function| function.len()), expected);
         }
     }
 }
