@@ -18,10 +18,10 @@ const LIMIT: Duration = Duration::from_secs(20);
 /// The time after which a node that has not started counts as waiting.
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// A model whose constant `Size` has the type `T`. The processes 0 to 2 have a durable link, and 3 has no state.
-struct Ring<T>(PhantomData<fn() -> T>);
+/// A model whose constant `Size` has the type `T`. The processes below `STORES` have a durable link, and 3 has no state.
+struct Ring<T, const STORES: i64 = 3>(PhantomData<fn() -> T>);
 
-impl<T: Data> Model for Ring<T> {
+impl<T: Data, const STORES: i64> Model for Ring<T, STORES> {
     type Constants = T;
     type Snapshot = ();
 
@@ -39,7 +39,7 @@ impl<T: Data> Model for Ring<T> {
     fn restore(&self, (): &()) {}
 }
 
-impl<T: Data> Wiring for Ring<T> {
+impl<T: Data, const STORES: i64> Wiring for Ring<T, STORES> {
     const NAME: &'static str = "ring";
 
     fn checked() -> Option<T> {
@@ -55,7 +55,7 @@ impl<T: Data> Wiring for Ring<T> {
     }
 
     fn wire(_: &Arc<T>, node: &mut NodeWiring<'_>) -> Result<()> {
-        for id in 0..3_i64 {
+        for id in 0..STORES {
             let Some(mut process) = node.process("store", &id) else {
                 continue;
             };
@@ -256,6 +256,18 @@ async fn other_constants_are_refused_until_that_change_is_accepted() {
     site.cluster.constants = Arc::new(5);
     site.cluster.settings.accept_change.clear();
     site.restart("a").await;
+}
+
+#[tokio::test]
+async fn a_model_with_fewer_processes_is_refused_under_the_same_constants() {
+    let mut site = Site::used().await;
+    site.remove("c");
+
+    let smaller = Deployment::<Ring<i64, 2>>::default();
+    let started = smaller.start(&site.cluster, "a").await;
+    let error = started.err().expect("the node is refused").to_string();
+    let change = "`process store` was {0, 1, 2}, and is now {0, 1}";
+    assert!(error.contains(change), "{error}");
 }
 
 #[tokio::test]

@@ -69,12 +69,26 @@ pub(in crate::deploy) fn record_changes(core: &NodeCore) {
 }
 
 /// Returns the constants of `plan` and of its embedded models. An open set is meant to change, so it is left out.
+///
+/// The ids of each process declaration count as a constant, because a model may fix its number of servers in a definition.
 fn constants(plan: &Plan) -> BTreeMap<String, Constant> {
     let mut all = BTreeMap::new();
     for (name, value) in &plan.constants {
         if !plan.open_sets.values().any(|set| set == name) {
             all.insert(name.clone(), Constant::new(value));
         }
+    }
+
+    let mut declarations: BTreeMap<&str, Vec<Value>> = BTreeMap::new();
+    for process in &plan.processes {
+        if !plan.open_sets.contains_key(process.name) {
+            let ids = declarations.entry(process.name).or_default();
+            ids.push(process.id.clone());
+        }
+    }
+    for (name, ids) in declarations {
+        let ids = Value::Set(ids.into_iter().collect());
+        all.insert(format!("process {name}"), Constant::new(&ids));
     }
 
     for model in &plan.embedded {
