@@ -458,3 +458,19 @@ fn a_node_evaluates_an_inherited_assumption_unless_that_changes_a_type() {
     let named = rust("THEOREM IsLarge == N > 7\nASSUME IsLarge");
     assert!(named.contains("rt::assume_configured("), "{named}");
 }
+
+#[test]
+fn a_node_does_not_evaluate_an_inherited_assumption_without_its_override() {
+    let model = module("M", "", "archetype A(ref x) { a: x := N + 1; }")
+        .replace("EXTENDS Naturals", "EXTENDS Base");
+    let base =
+        "---- MODULE Base ----\nEXTENDS Naturals\nCONSTANT N\nLimit == 9\nASSUME N < Limit\n====";
+    let configuration = "CONSTANTS N = 1 Limit <- DefinedByWrapper";
+
+    let files = [
+        ("M.tla", &*model),
+        ("Base.tla", base),
+        ("M.cfg", configuration),
+    ];
+    Project::new(&files).expect("rust M.tla", 0, "rt::assume_configured(");
+}
