@@ -45,12 +45,9 @@ fn the_translation_for_tlc_has_no_assertion() {
 }
 
 #[test]
-fn the_warning_is_strict_from_edition_2() {
+fn the_warning_is_strict() {
     let strict = "check --deny strict M.tla";
-    project(COLLECTOR, &[]).expect(strict, 0, WARNING);
-
-    let edition = ("ASSUME TRUE", r"\* @edition: 2;");
-    project(COLLECTOR, &[edition]).expect(strict, 1, "error[unassigned-variable]");
+    project(COLLECTOR, &[]).expect(strict, 1, "error[unassigned-variable]");
 }
 
 #[test]

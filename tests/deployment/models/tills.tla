@@ -1,6 +1,5 @@
 ---- MODULE tills ----
 \* Each till adds its sales to a shared total, and reports them to the next till. One step writes all kinds of durable state.
-\* The build script also compiles the model in edition 2.
 EXTENDS Naturals, Sequences, TLC
 
 CONSTANT TillCount

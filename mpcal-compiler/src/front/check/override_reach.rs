@@ -10,7 +10,7 @@ use crate::ir::resolved::{Expr, ExprKind, Model};
 pub(crate) fn refuse_unapplied_overrides(model: &Model, normal: &Normal, out: &mut Diagnostics) {
     for entry in &model.overrides.unapplied {
         let mut roots = production::roots(model, normal);
-        roots.extend(&model.assumes);
+        roots.extend(model.assumes.iter().chain(&model.extended_assumes));
 
         let mut first_use = None;
         production::walk(model, roots, &mut |e, pending| {
