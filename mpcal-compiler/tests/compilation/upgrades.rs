@@ -95,6 +95,16 @@ fn an_edit_that_can_affect_a_readers_state_is_not_safe() {
 }
 
 #[test]
+fn a_companion_is_part_of_the_reader_even_if_the_entry_selects_it() {
+    let edit = |address: &str| {
+        let text = BANK.replace("net[self + 10]", address);
+        objections(&text, "filed + net", "filed - net")
+    };
+    assert!(edit("net[11 + ((self + e.amount) % 3)]").contains("the code that applies"));
+    assert_eq!(edit("net[e.from + 10]"), "");
+}
+
+#[test]
 fn writers_and_replies_can_change_node_by_node() {
     for (from, to) in [
         ("asked + 1", "asked + 2"),

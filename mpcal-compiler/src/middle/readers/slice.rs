@@ -5,8 +5,8 @@
 //! those which a path that uses the state assigns, and those which the slice reads. The slice consists of the reading
 //! paths and the paths that assign the state.
 //!
-//! A reader may forward entries to a companion process. A link on which a reading path sends to a fixed address
-//! therefore counts as a further log.
+//! A reader may forward entries to a companion process. A link on which a reading path sends therefore counts as a
+//! further log, unless the entry alone determines the address.
 //!
 //! The slice leaves out replies, assertions, `print`, appends to the log, and the messages of other than reading paths.
 
@@ -181,16 +181,13 @@ impl Slicer<'_> {
         }
     }
 
-    /// Adds the links on which `block` may send to a fixed address.
+    /// Adds the links on which `block` may send to a process of its own replica.
     fn add_links(&mut self, process: &Process, block: &Block) {
         let mut written = accesses(block);
         written.retain(|(_, access)| *access == Access::Write);
 
-        // An address that depends on the entry is that of a client.
-        let mut varying = HashSet::new();
-        let depends = |e: &Expr, varying: &HashSet<BoundId>| {
-            e.any(&mut |e| matches!(&e.kind, ExprKind::Bound(bound) if varying.contains(bound)))
-        };
+        // An address that depends only on the entry is the same for all replicas, as that of a client is.
+        let mut of_entry = HashSet::new();
         block.each_step(&mut |step| {
             if let Step::Read {
                 bound, parameter, ..
@@ -199,15 +196,18 @@ impl Slicer<'_> {
                     .sources
                     .contains(&location(self.model, process, *parameter))
             {
-                varying.insert(*bound);
+                of_entry.insert(*bound);
             } else if let Step::Let { bound, value, .. } = step
-                && depends(value, &varying)
+                && depends_only_on(value, &of_entry)
             {
-                varying.insert(*bound);
+                of_entry.insert(*bound);
             } else if let Step::Write {
                 parameter, indices, ..
             } = step
-                && indices.iter().any(|index| depends(index, &varying))
+                && !indices.is_empty()
+                && indices
+                    .iter()
+                    .all(|index| depends_only_on(index, &of_entry))
                 && let Some(at) = written.iter().position(|(id, _)| id == parameter)
             {
                 written.remove(at);
@@ -224,6 +224,18 @@ impl Slicer<'_> {
             }
         }
     }
+}
+
+/// Returns `true` if `e` uses one of `bounds`, and apart from those only constants.
+fn depends_only_on(e: &Expr, bounds: &HashSet<BoundId>) -> bool {
+    let is_listed = |e: &Expr| matches!(&e.kind, ExprKind::Bound(bound) if bounds.contains(bound));
+    let varies = |e: &Expr| {
+        matches!(
+            &e.kind,
+            ExprKind::SelfId | ExprKind::Variable(_) | ExprKind::Bound(_) | ExprKind::CallBound(..)
+        )
+    };
+    e.any(&mut |e| is_listed(e)) && !e.any(&mut |e| varies(e) && !is_listed(e))
 }
 
 /// Returns the expression that `process` passes for the parameter `id`, if it passes one.
