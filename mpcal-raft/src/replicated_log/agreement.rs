@@ -21,8 +21,9 @@ use crate::codec::Encoded;
 /// A replica's contribution to the [`Agreement`].
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) enum Notice {
-    /// The replica has started. It appends entries with this schema.
-    Start(Profile, Option<Encoded>),
+    /// The replica has started, and appends entries with this schema. The number is that of its earlier announcements,
+    /// so that a delayed proposal of a previous run cannot replace a later one.
+    Start(u64, Profile, Option<Encoded>),
     /// A request for an audit, unless another has followed the one at this position.
     Audit(Option<i64>),
     /// The replica's result for the audit at this position.
@@ -61,6 +62,8 @@ pub(super) struct Epoch {
 #[derive(Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Agreement {
     profiles: BTreeMap<String, Profile>,
+    /// The number of each replica's announcements.
+    start_counts: BTreeMap<String, u64>,
     /// The epochs in order. There is none while some replica runs release 0.1.5, which cannot read a notice.
     epochs: Vec<Epoch>,
     schemas: Vec<(SchemaId, Encoded)>,
@@ -80,7 +83,13 @@ impl Agreement {
     /// Applies a notice of `replica`, which is one of `members`. The log has `end` entries.
     pub(super) fn apply(&mut self, replica: &str, notice: Notice, members: &[String], end: i64) {
         match notice {
-            Notice::Start(profile, schema) => {
+            Notice::Start(earlier_count, profile, schema) => {
+                if earlier_count != self.start_count(replica) {
+                    return;
+                }
+                self.start_counts
+                    .insert(replica.to_owned(), earlier_count + 1);
+
                 let described = schema.map(|schema| (SchemaId::of(&schema), schema));
                 let unknown = described.filter(|(id, _)| self.schema(*id).is_none());
                 self.schemas.extend(unknown);
@@ -141,6 +150,10 @@ impl Agreement {
 
     pub(super) fn profile(&self, replica: &str) -> Option<Profile> {
         self.profiles.get(replica).copied()
+    }
+
+    pub(super) fn start_count(&self, replica: &str) -> u64 {
+        self.start_counts.get(replica).copied().unwrap_or(0)
     }
 
     pub(super) fn schema(&self, id: SchemaId) -> Option<&Encoded> {
@@ -223,7 +236,25 @@ mod tests {
             position,
             state_kind: Some(code),
         };
-        agreement.apply(replica, Notice::Start(profile, None), &members(), 9);
+        let notice = Notice::Start(agreement.start_count(replica), profile, None);
+        agreement.apply(replica, notice, &members(), 9);
+    }
+
+    #[test]
+    fn a_delayed_announcement_of_a_previous_run_starts_no_epoch() {
+        let mut agreement = Agreement::default();
+        for (replica, code) in [("a", 1), ("b", 2), ("c", 2)] {
+            start(&mut agreement, replica, code, 0);
+        }
+        let upgraded = Profile {
+            code: 2,
+            ..agreement.profile("a").unwrap()
+        };
+        let delayed = Notice::Start(agreement.start_count("a"), upgraded, None);
+
+        start(&mut agreement, "a", 1, 0);
+        agreement.apply("a", delayed, &members(), 9);
+        assert_eq!(agreement.epoch().unwrap().code, 1);
     }
 
     #[test]

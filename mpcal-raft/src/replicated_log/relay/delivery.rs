@@ -71,11 +71,13 @@ impl Relay {
         replica: &Replica<Backlog>,
         profile: Profile,
     ) -> Result<bool> {
-        let notice = Notice::Start(profile, self.types.write_schema());
+        let earlier_count =
+            replica.read_stale(|backlog| backlog.agreement.start_count(&self.id))?;
+        let notice = Notice::Start(earlier_count, profile, self.types.write_schema());
         self.notify(replica, &self.id, notice).await
     }
 
-    /// Repeats the announcement while the group lacks it. A proposal of the previous run may also have replaced it.
+    /// Repeats the announcement while the group lacks it. A proposal of the previous run may have preceded it.
     pub(super) async fn keep_announced(
         &self,
         replica: &Replica<Backlog>,
