@@ -40,6 +40,8 @@ use crate::syntax::ast::{Block, Module};
 
 use header::{Dialect, Header};
 use lex::{LexerOutput, Token, lex};
+#[cfg(feature = "interpret")]
+pub(crate) use stale::has_current_checksum;
 pub(crate) use stale::{checksum_comment, stale_translation};
 
 /// The maximum nesting depth of expressions and statements.

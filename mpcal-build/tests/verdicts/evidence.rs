@@ -28,6 +28,23 @@ Covered == stock >= 0";
 }
 
 #[test]
+fn an_edited_translation_does_not_hide_the_algorithm() {
+    let body = r"(* --algorithm M { variables stock = 3; { sell: stock := stock - 4; } } *)
+Covered == stock >= 0";
+    let project = project(body, "SPECIFICATION Spec INVARIANT Covered");
+    project.expect("tla M.tla", 0, "");
+
+    let text = fs::read_to_string(project.path("M.tla")).unwrap();
+    fs::write(
+        project.path("M.tla"),
+        text.replace("' = stock - 4", "' = stock - 3"),
+    )
+    .unwrap();
+    project.expect("as-tlc M", 0, "No error has been found");
+    project.expect("verify M.tla", 1, "Covered is violated");
+}
+
+#[test]
 fn a_refuted_symmetry_is_left_out() {
     let plain = r"VARIABLE owner
 Spec == owner = {} /\ [][owner = {} /\ \E id \in Ids : owner' = {id}]_owner";

@@ -555,7 +555,12 @@ impl Translator<'_> {
         let is_mpcal = syntax::has_block(&source);
         self.has_mpcal_block |= is_mpcal;
         let has_algorithm = is_mpcal || syntax::has_plain_algorithm(&source);
-        if !has_algorithm || (!is_mpcal && has_translation(&source)) {
+
+        // A checksum covers only the algorithm, so such a translation is compared with a new one.
+        let is_translated = has_algorithm && !is_mpcal && has_translation(&source);
+        let may_be_edited =
+            is_translated && self.scenario.is_strict && syntax::has_current_checksum(&source);
+        if !has_algorithm || (is_translated && !may_be_edited) {
             return Translated {
                 source,
                 has_algorithm,
@@ -574,6 +579,18 @@ impl Translator<'_> {
         } else {
             compilation
         };
+        if may_be_edited
+            && compilation
+                .rewritten_tla()
+                .is_none_or(|fresh| fresh == &*source.text)
+        {
+            return Translated {
+                source,
+                has_algorithm,
+                needs_tlc: false,
+                items: compilation.check_renamings().to_vec(),
+            };
+        }
         if let (Some(source), Some(definitions)) =
             (compilation.translated_source(), compilation.tla())
         {

@@ -77,6 +77,15 @@ pub(crate) fn stale_translation(source: &Source) -> Option<Diagnostic> {
     )
 }
 
+/// Returns `true` if `mpcal-build tla` has translated the file's algorithm as it is now. The translation may have been
+/// edited since.
+#[cfg(feature = "interpret")]
+pub(crate) fn has_current_checksum(source: &Source) -> bool {
+    let has_checksum =
+        find_region(source, TLA).is_some_and(|region| source.text[region].contains(CHECKSUM));
+    has_checksum && stale_translation(source).is_none()
+}
+
 /// Returns the line that starts the translation of a plain PlusCal algorithm, or `None` if the file has no such
 /// algorithm.
 pub(crate) fn checksum_comment(source: &Source) -> Option<String> {
