@@ -114,3 +114,15 @@ archetype Server(ref requests, ref replies) variables first = 0, second = 0; {{
         project(&block, &[("requests = 2", "requests = 3")]).expect(ENGINES[0], 1, ERROR);
     }
 }
+
+#[test]
+fn an_overlap_is_found_even_if_only_the_translation_can_check_the_properties() {
+    let model = project(LAGGING, &[]);
+    let text = std::fs::read_to_string(model.path("M.tla")).unwrap();
+    let text = text.replace("====", "Moves == ENABLED Next \\/ TRUE\n====");
+    std::fs::write(model.path("M.tla"), text).unwrap();
+
+    let entries = std::fs::read_to_string(model.path("M.cfg")).unwrap();
+    std::fs::write(model.path("M.cfg"), entries + "\nINVARIANT Moves").unwrap();
+    model.expect(ENGINES[0], 1, ERROR);
+}

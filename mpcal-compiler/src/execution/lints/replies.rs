@@ -13,7 +13,8 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::compilation::Compilation;
 use crate::execution::interpreter::paths::{PathAccess, PathFinder};
-use crate::execution::interpreter::program::{Program, State};
+use crate::execution::interpreter::program::{Program, State, configured_constants};
+use crate::front::configuration::configure;
 use crate::ir::requests::overlap;
 use crate::ir::resolved::Standard;
 use crate::ir::standard::Kind;
@@ -52,8 +53,16 @@ impl Compilation {
             }
 
             let mut found = Vec::new();
-            let program = Program::of(self).ok();
-            let end = program.and_then(|program| search(&program, &mut suspects, &mut found));
+            let end = match Program::of(self) {
+                Ok(program) => search(&program, &mut suspects, &mut found),
+                Err(_) => {
+                    // Only the translation can check this configuration, so a search can find a reply but not rule one out.
+                    if let Some(program) = self.program_without_properties() {
+                        let _ = search(&program, &mut suspects, &mut found);
+                    }
+                    None
+                }
+            };
             for label in found {
                 out.push(dropped_reply(label));
             }
@@ -62,6 +71,12 @@ impl Compilation {
             let name = |declaration: &usize| trees.model.processes[*declaration].name.to_string();
             Some(suspects.keys().map(name).collect())
         })
+    }
+
+    fn program_without_properties(&self) -> Option<Program> {
+        let Trees { mut model, normal } = self.specialized_with_history()?;
+        configure(&mut model, self.configuration()?);
+        Program::new(model, normal, &configured_constants(self).collect()).ok()
     }
 }
 
