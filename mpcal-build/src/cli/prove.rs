@@ -100,7 +100,8 @@ impl Prove {
         limits::handle_interrupts().map_err(|error| report::error(format, None, &error, None))?;
 
         let mut config = config.clone();
-        let config = &*config.deny(route::STALE_TRANSLATION);
+        route::deny_unfounded_verdicts(&mut config);
+        let config = &config;
 
         let unreadable = |error| report::file_error(format, &error);
         let source = config.source(&self.file).map_err(unreadable)?;

@@ -14,8 +14,10 @@ use mpcal_compiler::{
 use super::{Exit, MessageFormat, report};
 use crate::Config;
 
-/// The warning that a command with a verdict denies, because the verdict would not be about the algorithm that runs.
-pub(super) const STALE_TRANSLATION: &str = "stale-translation";
+/// Denies the warnings after which a verdict would not be about the system that runs.
+pub(super) fn deny_unfounded_verdicts(config: &mut Config) {
+    config.deny("stale-translation").deny("unchecked-crash");
+}
 
 /// The terms in which reports describe a behaviour.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -258,7 +258,7 @@ impl Verify {
 
         let (mut config, configuration) = self.scenario.apply(&self.file, config, format)?;
         config.scenario.has_endless_faults = self.simulate;
-        config.deny(route::STALE_TRANSLATION);
+        route::deny_unfounded_verdicts(&mut config);
         let config = &config;
 
         if !self.compiled {

@@ -175,6 +175,9 @@ fn a_loss_that_crashes_leave_out_is_reported() {
         let model = project(LOG, &[crashes, ("keeps", rule)]);
         let output = model.expect("check M.tla", 0, "a real crash loses state of `Log`");
         assert!(output.contains(reason), "{output}");
+        for engine in ENGINES {
+            model.expect(engine, 1, "error[unchecked-crash]");
+        }
     }
 }
 

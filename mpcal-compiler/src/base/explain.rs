@@ -408,7 +408,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "unchecked-crash",
-        "The check has node crashes, but leaves out something that a real crash does. A mapping macro of your own has `crash: loses`, or has `crash: resets` for a variable that several nodes share, and the checker cannot reproduce that loss: model it in a crash branch, and write `\\* @crashes: 0;`. In a translation for TLC, a `VIEW` without `crashesLeft` can hide the crashes.",
+        "The check has node crashes, but leaves out something that a real crash does. A mapping macro of your own has `crash: loses`, or has `crash: resets` for a variable that several nodes share, and the checker cannot reproduce that loss. `verify` and `prove` therefore fail. Model the loss in a crash branch, and write `\\* @crashes: 0;`. In a translation for TLC, a `VIEW` without `crashesLeft` can hide the crashes.",
     ),
     code(
         "unchecked-initial-value",

@@ -47,6 +47,7 @@ impl Compilation {
                     | "request-index"
                     | "split-variable"
                     | "unassigned-variable"
+                    | "unchecked-crash"
                     | "unchecked-initial-value"
                     | "unchecked-lookup"
                     | "unchecked-member"

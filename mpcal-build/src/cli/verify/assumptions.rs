@@ -252,7 +252,9 @@ impl<'m> Finder<'m> {
 
     fn capacities(&mut self) {
         let mut bounded = self.uses(Standard::has_capacity);
-        if !bounded.is_empty() {
+
+        // A restarted sender does not count its earlier messages, so no capacity is enforced across a crash.
+        if !bounded.is_empty() && self.scope.crash_count == 0 {
             let enforced = Survey::enforced_capacities(self.compilation);
             bounded.retain(|(mapping, _)| !enforced.contains(&mapping.span));
         }
