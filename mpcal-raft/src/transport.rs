@@ -178,10 +178,13 @@ impl Transport {
         }
     }
 
-    /// Returns the problems with the port's credentials, and with messages for groups that do not run.
+    /// Returns the problems with the port's credentials, and with messages of a former cluster or for groups that do not
+    /// run.
     pub(crate) fn problems(&self) -> Vec<Problem> {
         let is_running = |name: &str| self.route(name).is_some();
         let mut problems = self.strays.lock().problems(is_running);
+        let routes: Vec<_> = self.routes.lock().values().cloned().collect();
+        problems.extend(routes.iter().find_map(|route| route.screen.problem()));
         if let (Some(config), Some(address)) = (&self.port_config, self.mailboxes.address()) {
             problems.extend(config.problems(address));
         }

@@ -223,7 +223,7 @@ impl Server {
         let founding = founding::check(id, settings, &last, awaited_founders.clone());
         let (screen, screening) = identity_check.screen(view, &port, founding);
         let context = InboxContext {
-            screen,
+            screen: screen.clone(),
             failure: Arc::clone(&failure),
             timer: timer.clone(),
             roll_call: roll_call_gate.clone(),
@@ -308,6 +308,7 @@ impl Server {
         tasks.spawn(problems::report(
             handle.clone(),
             link.clone(),
+            screen,
             listening,
             all.clone(),
         ));

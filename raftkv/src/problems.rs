@@ -1,9 +1,11 @@
 //! The task that logs a server's problems: those of its log, its peers, its quorum and its credentials.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 use mpcal_raft::parts::inspection::{self, GroupState, Inspector};
 use mpcal_raft::parts::link::Link;
+use mpcal_raft::parts::screen::Screen;
 use mpcal_runtime::health::ProblemKind;
 
 use crate::consensus::{founding, members};
@@ -15,6 +17,7 @@ use crate::settings::{ConsensusSettings, Settings};
 pub(crate) async fn report(
     server: Handle,
     link: Link<Envelope>,
+    screen: Arc<Screen>,
     listening: SocketAddr,
     settings: Settings,
 ) {
@@ -48,6 +51,7 @@ pub(crate) async fn report(
             }
             problems.push(problem);
         }
+        problems.extend(screen.problem());
         problems.extend(api.certificate_problems());
         problems
     })

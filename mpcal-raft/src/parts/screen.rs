@@ -12,9 +12,10 @@
 //! | with an unknown disk and no cluster | it only greets, so that a wiped member learns of its loss |
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Once};
+use std::sync::Arc;
 use std::time::Duration;
 
+use mpcal_runtime::health::{Problem, ProblemKind};
 use mpcal_runtime::host::{self, Address};
 use mpcal_runtime::resource::Peers;
 use mpcal_runtime::value::Str;
@@ -80,8 +81,8 @@ pub struct Screen {
     founding: Founding,
     senders: Mutex<Senders>,
     has_suspects: Notify,
-    /// The warning that another cluster counts on an earlier server with this id and address.
-    predecessor_warning: Once,
+    /// The address of a server whose cluster counts on an earlier one with this id and address, and when it last answered.
+    former_peer: Mutex<Option<(Str, Instant)>>,
 }
 
 #[derive(Default)]
@@ -129,13 +130,29 @@ impl Screen {
             founding,
             senders: Mutex::default(),
             has_suspects: Notify::new(),
-            predecessor_warning: Once::new(),
+            former_peer: Mutex::default(),
         })
     }
 
     /// Returns the model's `ClusterOf`.
     pub fn cluster(&self) -> i64 {
         self.server.cluster()
+    }
+
+    /// Returns the problem that the server may have founded a second cluster, for as long as the first one dials it.
+    pub fn problem(&self) -> Option<Problem> {
+        let (address, seen_at) = self.former_peer.lock().clone()?;
+        if host::now() - seen_at >= EXPIRY_TIME {
+            return None;
+        }
+
+        let subject = format!("the server at {}", address.as_str());
+        let message = format!(
+            "ignoring {subject}, whose cluster had a member with this server's id and address. If that cluster is \
+             retired, stop its servers. If this server was wiped, it has founded a second cluster: stop it, and add it \
+             to the first one again"
+        );
+        Some(Problem::new(ProblemKind::DroppedMessages, subject, message))
     }
 
     /// Returns `true` if the server is to receive a message whose sender gives `address` as its own.
@@ -272,14 +289,7 @@ impl Screen {
             let is_other_disk = ![0, self.server.disk()].contains(disk);
             let is_own_address = *address == self.inquiries.address;
             if is_other_disk && is_own_address && self.server.may_have_lost(*disk) {
-                self.predecessor_warning.call_once(|| {
-                    self.server.warn(&format!(
-                        "ignoring the server at {}, whose cluster had a member with this server's id and address. If \
-                         that cluster is retired, stop its servers. If this server was wiped, it has founded a second \
-                         cluster: stop it, and add it to the first one again",
-                        suspect.address.as_str()
-                    ));
-                });
+                *self.former_peer.lock() = Some((suspect.address.clone(), host::now()));
             }
         }
 

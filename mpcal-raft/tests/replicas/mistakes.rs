@@ -465,6 +465,12 @@ fn an_old_cluster_does_not_halt_a_single_node_with_a_reused_id_and_address() {
         let _old = [restart(2).await?, restart(3).await?];
         pause(10).await;
         append(&service, 1).await;
+        let problems = service.node().problems();
+        let mut messages = problems.iter().map(|problem| &problem.message);
+        assert!(
+            messages.any(|message| message.contains("second cluster")),
+            "{problems:?}"
+        );
 
         stop([service]).await;
         let service = single().await?;
