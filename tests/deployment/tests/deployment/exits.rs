@@ -9,6 +9,7 @@ use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
 use crate::clients;
 use crate::links::post;
+use crate::wiring::alone;
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -38,7 +39,7 @@ macro_rules! simulation {
             simulation.node(name, move || {
                 let deployment = deployment.clone();
                 async move {
-                    let cluster = deployment.loopback(7000)?;
+                    let cluster = alone(&deployment.loopback(7000)?, name);
                     deployment
                         .start(&cluster, name)
                         .await?

@@ -54,6 +54,34 @@ impl Post {
         ))
     }
 
+    /// Starts the nodes in a `layout` that moves a process, and accepts the changes and the loss for which they refuse it.
+    async fn start_after_move(layout: Layout, data: &TempDir) -> Result<Self> {
+        let mut cluster = cluster(layout, data)?;
+        loop {
+            let error = match post::deployment().start_all(&cluster).await {
+                Ok(running) => return Ok(Self(running)),
+                Err(error) => error.to_string(),
+            };
+
+            // A node that has failed to start closes its log in the background.
+            if error.contains("it is in use") {
+                tokio::task::yield_now().await;
+                continue;
+            }
+
+            let settings = &mut cluster.settings;
+            let (accepted, flag) = if error.contains("--accept-change ") {
+                (&mut settings.accept_change, "--accept-change ")
+            } else {
+                (&mut settings.accept_loss, "--accept-loss ")
+            };
+            let (_, advice) = error.split_once(flag).with_context(|| error.clone())?;
+            let id = advice[..16].to_owned();
+            assert!(!accepted.contains(&id), "{error}");
+            accepted.push(id);
+        }
+    }
+
     /// Waits until the status of a process contains `part`, and returns that status.
     async fn status(&self, part: &str) -> Result<String> {
         let mut last = String::new();
@@ -209,7 +237,7 @@ async fn durable_messages_keep_their_order_when_the_layout_changes() -> Result<(
         post.0.shut_down().await?;
 
         // The new messages share a queue with the old one, so the last of them does not fit.
-        let post = Post::start(after, &data).await?;
+        let post = Post::start_after_move(after, &data).await?;
         post.order("ann", &[202, 203, 204]).await?;
         post.status("waits to write `durable[0]` after reading requests = 204")
             .await?;
