@@ -361,10 +361,7 @@ fn metrics_count_committed_steps() {
         .stderr(Stdio::null());
     cluster.servers.start(0, &mut server);
     // With server 3 down, every quorum includes server 1, which exports the metrics.
-    let mut second = cluster.server(1);
-    cluster
-        .servers
-        .start(1, second.arg("--new").stderr(Stdio::null()));
+    cluster.run_new(1);
     assert_eq!(cluster.json(&["put", "key", "value"])["version"], 1);
     let mut stream = TcpStream::connect(address).expect("the server is listening");
     stream

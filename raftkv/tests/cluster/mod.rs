@@ -114,6 +114,14 @@ impl Cluster {
         self.wait(server);
     }
 
+    /// Starts a server with `--new`, and waits until it is ready.
+    pub fn run_new(&mut self, server: usize) {
+        let log = File::create(self.stderr_path(server)).expect("a file can be written");
+        let mut command = self.server(server);
+        self.servers.start(server, command.arg("--new").stderr(log));
+        self.wait(server);
+    }
+
     /// Returns the file that captures the standard error of the server's current process.
     fn stderr_path(&self, server: usize) -> PathBuf {
         self.path(&format!("server-{server}.log"))

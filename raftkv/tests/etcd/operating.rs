@@ -174,10 +174,7 @@ fn a_server_whose_log_is_not_read_serves_and_exits() {
     cluster
         .servers
         .start(0, server.arg("--new").stderr(OwnedFd::from(stderr)));
-    let mut second = cluster.server(1);
-    cluster
-        .servers
-        .start(1, second.arg("--new").stderr(std::process::Stdio::null()));
+    cluster.run_new(1);
     cluster.leader();
 
     cluster.signal(0, "TERM");

@@ -78,6 +78,9 @@ async fn serve(server: u8, count: u8, handles: Arc<Mutex<BTreeMap<u8, Handle>>>)
     consensus.initial_cluster = (1..=count)
         .map(|other| InitialMember::new(other.to_string(), address(other, 2380)))
         .collect();
+
+    // A server may be cut off from the start.
+    consensus.assumes_new = !handles.lock().contains_key(&server);
     let mut settings = Settings::new(consensus);
     settings.api.listeners = vec![ClientListener::new(address(server, 2379))];
     let mut running = Server::start(&settings).await?;
