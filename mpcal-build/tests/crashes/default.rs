@@ -97,6 +97,22 @@ fn a_model_with_durable_state_is_checked_with_a_crash_unless_it_opts_out() {
 }
 
 #[test]
+fn a_durable_process_loses_its_pending_call_by_default() {
+    let model = r#"---- MODULE m ----
+EXTENDS Naturals, Sequences, TLC
+(* --mpcal M {
+  import Call;
+  \* @durable
+  archetype A(ref service) { ask: service := 1; wait: assert service.status = "ok"; }
+  variables calls = <<>>, failures = 0;
+  process (p = 1) == instance A(ref calls) mapping calls via Call(ref failures, {1});
+} *)
+===="#;
+    project(model, "").expect("verify --crashes 0 m.tla", 0, PASSED);
+    project(model, "").expect("verify m.tla", 1, "NodeCrash");
+}
+
+#[test]
 fn the_library_has_the_default_of_the_command() {
     let entries =
         "CHECK_DEADLOCK FALSE INVARIANT RunsOnce CONSTANT defaultInitValue = defaultInitValue";

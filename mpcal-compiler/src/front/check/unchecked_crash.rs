@@ -12,11 +12,17 @@ use crate::ir::resolved::{Expr, ExprKind, Model, VariableId};
 use crate::ir::standard::Kind;
 use crate::ir::storage::{Backing, Delivery, ParameterStorage, ProcessStorage, uses};
 
-/// Returns `true` if some process recovers from crashes, and a crash has an effect that no crash branch models.
+/// Returns `true` if some process recovers from crashes, and the model has no crash branch, or a crash has an effect
+/// that its branches leave out.
 pub(crate) fn leaves_out_crashes(model: &Model, normal: &Normal) -> bool {
     let all = ProcessStorage::of_instances(model, normal);
     if !all.iter().any(ProcessStorage::recovers) {
         return false;
+    }
+
+    let mut parameters = all.iter().flat_map(|storage| &storage.parameters);
+    if parameters.all(|parameter| parameter.backing.kind() != Some(Kind::Crash)) {
+        return true;
     }
 
     all.iter().any(|storage| {

@@ -31,6 +31,7 @@ fn check(name: &str, edits: &[(&str, &str)]) -> Report {
         fs::write(directory.path().join(file), text).expect("the file can be written");
     }
     let compilation = Config::new()
+        .crashes(0)
         .compilation(&directory.path().join(&files[0]))
         .expect("the files exist");
     let system = Interpreted::new(&compilation)
