@@ -21,14 +21,17 @@ pub(super) fn replace(request: &mut impl Data, chosen: &Value, number: i64) -> O
     let fresh = match chosen {
         Value::Int(_) => Value::Int(number),
         Value::Str(_) => Value::Str(number.to_string().into()),
-        Value::Model(_) => return replace_model_value(request, number),
+        Value::Model(_) => {
+            replace_model_value(number, &mut |fresh| set(&mut *request, fresh))?;
+            return of(&*request);
+        }
         Value::Bool(_) | Value::Set(_) | Value::Seq(_) | Value::Function(_) => return None,
     };
     set(request, &fresh).map(|()| fresh)
 }
 
-/// Replaces an id that is opaque, or is a placeholder beside integers or strings.
-fn replace_model_value(request: &mut impl Data, number: i64) -> Option<Value> {
+/// Replaces an id that is opaque, or is a placeholder beside integers or strings, by calling `try_set` until it succeeds.
+fn replace_model_value(number: i64, try_set: &mut dyn FnMut(&Value) -> Option<()>) -> Option<()> {
     // A UUID has the same text as 32 hexadecimal digits.
     let text = format!("{number:032x}");
     let candidates = [
@@ -37,9 +40,7 @@ fn replace_model_value(request: &mut impl Data, number: i64) -> Option<Value> {
         readable::wrap(&number).ok(),
         readable::wrap(&text).ok(),
     ];
-    let mut candidates = candidates.iter().flatten();
-    candidates.find_map(|fresh| set(request, fresh))?;
-    of(request)
+    candidates.iter().flatten().find_map(try_set)
 }
 
 /// Returns `false` if no value of `T` has an id, so that none has to be converted.

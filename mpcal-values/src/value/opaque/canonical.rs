@@ -12,7 +12,7 @@ use super::codec::{check_depth, read_message_pack, write_message_pack};
 use super::fingerprint::Fingerprint;
 use super::sorting::Output;
 use super::tree::Tree;
-use super::unknown_fields::{self, Findings};
+use super::unknown_fields::{self, Findings, Options};
 use super::{buffered_fields, extended, variants};
 
 /// The capacity in bytes with which an encoding starts. Growing from zero would reallocate even a short one three times.
@@ -72,19 +72,19 @@ pub fn sort_hash_tables(value: &impl Serialize, unsorted: &[u8]) -> Result<Vec<u
 }
 
 /// Decodes bytes whose depth has been checked, and observes which fields the type ignores.
-fn read<T: DeserializeOwned>(encoded: &[u8]) -> Result<(T, Findings), String> {
-    match encoded.strip_prefix(&extended::PREFIX) {
-        Some(mut rest) => unknown_fields::deserialize(&mut extended::Reader::new(&mut rest))
-            .map_err(|error| error.to_string()),
-        None => read_message_pack(encoded),
-    }
+fn read<T: DeserializeOwned>(encoded: &[u8], options: Options) -> Result<(T, Findings), String> {
+    let Some(mut rest) = encoded.strip_prefix(&extended::PREFIX) else {
+        return read_message_pack(encoded, options);
+    };
+    let mut source = extended::Reader::new(&mut rest);
+    unknown_fields::deserialize_with(&mut source, options).map_err(|error| error.to_string())
 }
 
 /// Decodes an encoding, which need not be canonical.
 pub(super) fn decode<T: DeserializeOwned>(encoded: &[u8]) -> Result<T, String> {
     match Layout::of(encoded) {
         Layout::MessagePack => super::codec::decode_message_pack(encoded),
-        Layout::Extended => read(encoded).map(|(value, _)| value),
+        Layout::Extended => read(encoded, Options::default()).map(|(value, _)| value),
     }
 }
 
@@ -95,7 +95,7 @@ where
 {
     let expected = Fingerprint::of(value)?;
     let read_back = |encoded: Vec<u8>| {
-        let (decoded, findings) = read::<T>(&encoded)?;
+        let (decoded, findings) = read::<T>(&encoded, Options::default())?;
         let has_other_variants =
             findings.is_buffered && variants::hash(&decoded) != variants::hash(value);
         if has_other_variants || Fingerprint::of(&decoded)? != expected {
@@ -165,16 +165,31 @@ fn lost_field<T>(value: &T, stored: &[u8], rewritten: &[u8]) -> Option<String>
 where
     T: Serialize + DeserializeOwned,
 {
-    let (_, findings) = read::<T>(stored).ok()?;
+    let options = Options {
+        names_fields: true,
+        is_human_readable: false,
+    };
+    let (_, findings) = read::<T>(stored, options).ok()?;
     if findings.unknown.is_some() || !findings.is_buffered {
         return findings.unknown;
     }
 
     let expected = Fingerprint::of(value).ok()?;
+    lost_buffered_field(stored, rewritten, &|encoded: &[u8]| {
+        decode::<T>(encoded).is_ok_and(|other| Fingerprint::of(&other) == Ok(expected))
+    })
+}
+
+/// Returns the name of a field of `stored` that serde's buffer has dropped. `is_alike` returns `true` if an encoding has the
+/// same value as `stored`.
+fn lost_buffered_field(
+    stored: &[u8],
+    rewritten: &[u8],
+    is_alike: &dyn Fn(&[u8]) -> bool,
+) -> Option<String> {
     let decodes_alike = |tree: &Tree| {
         let encoded = Layout::of(stored).bytes(tree, stored.len());
-        let other = encoded.and_then(|encoded| decode::<T>(&encoded));
-        other.is_ok_and(|other| Fingerprint::of(&other) == Ok(expected))
+        encoded.is_ok_and(|encoded| is_alike(&encoded))
     };
     buffered_fields::find_dropped(
         decode(stored).ok()?,

@@ -6,6 +6,7 @@
 
 use std::fmt::{self, Debug};
 use std::io;
+use std::marker::PhantomData;
 
 use bytes::Bytes;
 use rmp_serde::config::{DefaultConfig, HumanReadableConfig, StructMapConfig};
@@ -13,7 +14,7 @@ use serde::de::{DeserializeOwned, IgnoredAny, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::revision::Revision;
-use super::unknown_fields::{self, Findings};
+use super::unknown_fields::{self, Findings, Options};
 use super::{Format, canonical};
 
 /// The maximum nesting depth of a value, so that untrusted input cannot overflow the stack.
@@ -174,7 +175,7 @@ impl<T: Serialize + DeserializeOwned> Codec<T> for MessagePack {
         let candidates = stand_ins(name);
         let named = candidates
             .iter()
-            .find_map(|bytes| rmp_serde::from_slice(bytes).ok());
+            .find_map(|bytes| decode_message_pack(bytes).ok());
         named.or_else(|| postcard::from_bytes(&[0; 256]).ok())
     }
 
@@ -198,16 +199,17 @@ pub(super) fn write_message_pack(
 /// Decodes MessagePack whose depth has been checked, and observes which fields the type ignores.
 pub(super) fn read_message_pack<T: DeserializeOwned>(
     encoded: &[u8],
+    options: Options,
 ) -> Result<(T, Findings), String> {
-    unknown_fields::deserialize(&mut rmp_serde::Deserializer::from_read_ref(encoded))
-        .map_err(|error| error.to_string())
+    let mut source = rmp_serde::Deserializer::from_read_ref(encoded);
+    unknown_fields::deserialize_with(&mut source, options).map_err(|error| error.to_string())
 }
 
 /// Decodes MessagePack, unless it is nested too deeply.
 pub(super) fn decode_message_pack<T: DeserializeOwned>(encoded: &[u8]) -> Result<T, String> {
-    check_depth(encoded)
-        .and_then(|()| rmp_serde::from_slice(encoded))
-        .map_err(|error| error.to_string())
+    check_depth(encoded).map_err(|error| error.to_string())?;
+    let (value, _) = read_message_pack::<T>(encoded, Options::default())?;
+    Ok(value)
 }
 
 /// Returns the encodings to try for the stand-in of the model value `name`.
@@ -244,14 +246,27 @@ pub(super) fn readable_serializer(
         .with_human_readable()
 }
 
+/// A `T` that is deserialized from the human-readable form of the codec `C`.
+struct Readable<T, C>(T, PhantomData<C>);
+
+impl<'de, T, C: Codec<T>> Deserialize<'de> for Readable<T, C> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let value = <C as Codec<T>>::deserialize(deserializer)?;
+        Ok(Self(value, PhantomData))
+    }
+}
+
 /// Decodes the output of a [`readable_serializer`]. If that has several values, decodes the first that is a `T`.
 pub(super) fn decode_readable<T, C: Codec<T>>(encoded: &[u8]) -> Result<T, String> {
-    let mut deserializer = rmp_serde::Deserializer::from_read_ref(encoded).with_human_readable();
+    let options = Options {
+        names_fields: false,
+        is_human_readable: true,
+    };
     check_depth(encoded).map_err(|error| error.to_string())?;
 
-    let error = match C::deserialize(&mut deserializer) {
-        Ok(value) => return Ok(value),
-        Err(error) => error.to_string(),
+    let error = match read_message_pack::<Readable<T, C>>(encoded, options) {
+        Ok((Readable(value, _), _)) => return Ok(value),
+        Err(error) => error,
     };
     match after_first_value(encoded) {
         [] => Err(error),

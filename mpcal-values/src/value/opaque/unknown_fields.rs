@@ -18,11 +18,35 @@ pub struct Findings {
     pub is_buffered: bool,
 }
 
+/// The settings of the adapter. They are no type parameters, so that a program compiles each type's decoder once.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Options {
+    /// `true` to find the path of an ignored field, which costs an allocation. The path is otherwise empty.
+    pub(super) names_fields: bool,
+    /// `true` to call the format human-readable, whatever it says itself.
+    pub(super) is_human_readable: bool,
+}
+
 /// Deserializes a value, and observes which fields it ignores.
 pub fn deserialize<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
     source: D,
 ) -> Result<(T, Findings), D::Error> {
-    let tracker = Tracker::default();
+    let options = Options {
+        names_fields: true,
+        is_human_readable: false,
+    };
+    deserialize_with(source, options)
+}
+
+/// Deserializes a value like [`deserialize`], with other settings.
+pub(super) fn deserialize_with<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
+    source: D,
+    options: Options,
+) -> Result<(T, Findings), D::Error> {
+    let tracker = Tracker {
+        options,
+        ..Tracker::default()
+    };
     let value = T::deserialize(tracker.wrap(source))?;
     let findings = Findings {
         unknown: tracker.unknown.into_inner(),
@@ -33,6 +57,7 @@ pub fn deserialize<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
 
 #[derive(Default)]
 struct Tracker {
+    options: Options,
     /// The names of the fields around the current value, each after a dot.
     path: RefCell<String>,
     unknown: OnceCell<String>,
@@ -40,6 +65,15 @@ struct Tracker {
 }
 
 impl Tracker {
+    fn push_name(&self, name: &str) {
+        self.path.borrow_mut().extend([".", name]);
+    }
+
+    fn record_unknown(&self) {
+        let path = || self.path.borrow().trim_start_matches('.').to_owned();
+        self.unknown.get_or_init(path);
+    }
+
     fn wrap<T>(&self, inner: T) -> Tracked<'_, T> {
         Tracked {
             inner,
@@ -53,7 +87,7 @@ impl Tracker {
 struct Tracked<'t, T> {
     inner: T,
     tracker: &'t Tracker,
-    /// `true` if `inner` is the visitor of a field's name.
+    /// `true` if `inner` is the visitor of a field's name, which is to be added to the path.
     is_field_name: bool,
 }
 
@@ -89,19 +123,18 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Tracked<'_, D> {
 
     fn deserialize_identifier<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
         self.inner.deserialize_identifier(Tracked {
-            is_field_name: true,
+            is_field_name: self.tracker.options.names_fields,
             ..self.tracker.wrap(visitor)
         })
     }
 
     fn deserialize_ignored_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
-        let Tracker { path, unknown, .. } = self.tracker;
-        unknown.get_or_init(|| path.borrow().trim_start_matches('.').to_owned());
+        self.tracker.record_unknown();
         self.inner.deserialize_ignored_any(visitor)
     }
 
     fn is_human_readable(&self) -> bool {
-        self.inner.is_human_readable()
+        self.tracker.options.is_human_readable || self.inner.is_human_readable()
     }
 }
 
@@ -117,7 +150,7 @@ macro_rules! forward_strings {
     ($($method:ident($type:ty))+) => {$(
         fn $method<E: Error>(self, text: $type) -> Result<Self::Value, E> {
             if self.is_field_name {
-                self.tracker.path.borrow_mut().extend([".", &text[..]]);
+                self.tracker.push_name(&text[..]);
             }
             self.inner.$method(text)
         }

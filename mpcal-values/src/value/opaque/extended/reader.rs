@@ -3,7 +3,9 @@
 use std::io::{self, BufRead, Read};
 
 use serde::de::value::{MapAccessDeserializer, SeqDeserializer, StrDeserializer};
-use serde::de::{DeserializeSeed, Deserializer, Error as _, MapAccess, SeqAccess, Visitor};
+use serde::de::{
+    DeserializeSeed, Deserializer, Error as _, IgnoredAny, MapAccess, SeqAccess, Visitor,
+};
 
 use super::*;
 
@@ -76,27 +78,76 @@ impl<'r> Reader<'r> {
         str::from_utf8(self.bytes()?).map_err(Error::custom)
     }
 
-    fn nested<T>(&mut self, read: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+    /// Starts a value with parts. The caller must then decrease the depth.
+    fn descend(&mut self) -> Result<()> {
         if self.depth == MAX_DEPTH {
             return Err(Error::custom(format!(
                 "it is nested more than {MAX_DEPTH} levels deep"
             )));
         }
-
         self.depth += 1;
-        let value = read(self);
-        self.depth -= 1;
-        value
+        Ok(())
     }
 
-    /// Reads the elements of a sequence or a map, and its end.
-    fn elements<T>(&mut self, read: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
-        let value = self.nested(read)?;
+    /// Reads the end of a sequence or a map.
+    fn end(&mut self) -> Result<()> {
         if !self.accept(END)? {
             return Err(Error::custom("it has more elements than the type"));
         }
-        Ok(value)
+        Ok(())
     }
+
+    /// Reads a value, and discards it.
+    fn skip(&mut self) -> Result<()> {
+        Deserializer::deserialize_any(self, IgnoredAny).map(|_| ())
+    }
+
+    /// Reads the contents of a value without parts.
+    fn scalar(&mut self, tag: u8) -> Result<Scalar<'_>> {
+        Ok(match tag {
+            UNIT => Scalar::Unit,
+            NONE => Scalar::None,
+            FALSE | TRUE => Scalar::Bool(tag == TRUE),
+            STR => Scalar::Str(self.text()?),
+            BYTES => Scalar::Bytes(self.bytes()?),
+            F32 => Scalar::F32(f32::from_le_bytes(self.array()?)),
+            F64 => Scalar::F64(f64::from_le_bytes(self.array()?)),
+            U8 => Scalar::U8(self.unsigned()?),
+            U16 => Scalar::U16(self.unsigned()?),
+            U32 => Scalar::U32(self.unsigned()?),
+            U64 => Scalar::U64(self.unsigned()?),
+            U128 => Scalar::U128(self.unsigned()?),
+            I8 => Scalar::I8(self.signed()?),
+            I16 => Scalar::I16(self.signed()?),
+            I32 => Scalar::I32(self.signed()?),
+            I64 => Scalar::I64(self.signed()?),
+            I128 => Scalar::I128(self.signed()?),
+            CHAR => Scalar::Char(narrow(self.unsigned::<u32>()?)?),
+            _ => return Err(Error::custom(format!("no value has the tag {tag}"))),
+        })
+    }
+}
+
+/// A value without parts. It keeps the decoding out of the code that is compiled for each visitor.
+enum Scalar<'b> {
+    Unit,
+    None,
+    Bool(bool),
+    Str(&'b str),
+    Bytes(&'b [u8]),
+    F32(f32),
+    F64(f64),
+    U8(u8),
+    U16(u16),
+    U32(u32),
+    U64(u64),
+    U128(u128),
+    I8(i8),
+    I16(i16),
+    I32(i32),
+    I64(i64),
+    I128(i128),
+    Char(char),
 }
 
 fn narrow<Wide, N: TryFrom<Wide>>(number: Wide) -> Result<N> {
@@ -108,17 +159,31 @@ impl<'de> Deserializer<'de> for &mut Reader<'_> {
 
     serde::forward_to_deserialize_any! {
         bool i8 i16 i32 i64 i128 u8 u16 u32 u64 u128 f32 f64 char str string bytes byte_buf
-        unit unit_struct tuple tuple_struct map struct identifier ignored_any
+        unit unit_struct tuple tuple_struct map struct identifier
     }
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
         let [tag] = self.array()?;
-        match tag {
-            SOME => self.nested(|reader| visitor.visit_some(reader)),
-            SEQ => self.elements(|reader| visitor.visit_seq(reader)),
-            MAP => self.elements(|reader| visitor.visit_map(reader)),
-            _ => visit_scalar(self, tag, visitor),
+        if !matches!(tag, SOME | SEQ | MAP) {
+            return visit_scalar(self, tag, visitor);
         }
+
+        self.descend()?;
+        let value = match tag {
+            SOME => visitor.visit_some(&mut *self),
+            SEQ => visitor.visit_seq(&mut *self),
+            _ => visitor.visit_map(&mut *self),
+        };
+        self.depth -= 1;
+        if value.is_ok() && tag != SOME {
+            self.end()?;
+        }
+        value
+    }
+
+    fn deserialize_ignored_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
+        self.skip()?;
+        visitor.visit_unit()
     }
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
@@ -126,7 +191,11 @@ impl<'de> Deserializer<'de> for &mut Reader<'_> {
             return visitor.visit_none();
         }
         self.accept(SOME)?;
-        self.nested(|reader| visitor.visit_some(reader))
+
+        self.descend()?;
+        let value = visitor.visit_some(&mut *self);
+        self.depth -= 1;
+        value
     }
 
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
@@ -149,7 +218,13 @@ impl<'de> Deserializer<'de> for &mut Reader<'_> {
         if self.accept(STR)? {
             visitor.visit_enum(StrDeserializer::new(self.text()?))
         } else if self.accept(MAP)? {
-            self.elements(|reader| visitor.visit_enum(MapAccessDeserializer::new(reader)))
+            self.descend()?;
+            let value = visitor.visit_enum(MapAccessDeserializer::new(&mut *self));
+            self.depth -= 1;
+            if value.is_ok() {
+                self.end()?;
+            }
+            value
         } else {
             self.deserialize_any(visitor)
         }
@@ -162,26 +237,25 @@ fn visit_scalar<'de, V: Visitor<'de>>(
     tag: u8,
     visitor: V,
 ) -> Result<V::Value> {
-    match tag {
-        UNIT => visitor.visit_unit(),
-        NONE => visitor.visit_none(),
-        FALSE | TRUE => visitor.visit_bool(tag == TRUE),
-        STR => visitor.visit_str(reader.text()?),
-        BYTES => visitor.visit_bytes(reader.bytes()?),
-        F32 => visitor.visit_f32(f32::from_le_bytes(reader.array()?)),
-        F64 => visitor.visit_f64(f64::from_le_bytes(reader.array()?)),
-        U8 => visitor.visit_u8(reader.unsigned()?),
-        U16 => visitor.visit_u16(reader.unsigned()?),
-        U32 => visitor.visit_u32(reader.unsigned()?),
-        U64 => visitor.visit_u64(reader.unsigned()?),
-        U128 => visitor.visit_u128(reader.unsigned()?),
-        I8 => visitor.visit_i8(reader.signed()?),
-        I16 => visitor.visit_i16(reader.signed()?),
-        I32 => visitor.visit_i32(reader.signed()?),
-        I64 => visitor.visit_i64(reader.signed()?),
-        I128 => visitor.visit_i128(reader.signed()?),
-        CHAR => visitor.visit_char(narrow(reader.unsigned::<u32>()?)?),
-        _ => Err(Error::custom(format!("no value has the tag {tag}"))),
+    match reader.scalar(tag)? {
+        Scalar::Unit => visitor.visit_unit(),
+        Scalar::None => visitor.visit_none(),
+        Scalar::Bool(value) => visitor.visit_bool(value),
+        Scalar::Str(text) => visitor.visit_str(text),
+        Scalar::Bytes(bytes) => visitor.visit_bytes(bytes),
+        Scalar::F32(number) => visitor.visit_f32(number),
+        Scalar::F64(number) => visitor.visit_f64(number),
+        Scalar::U8(number) => visitor.visit_u8(number),
+        Scalar::U16(number) => visitor.visit_u16(number),
+        Scalar::U32(number) => visitor.visit_u32(number),
+        Scalar::U64(number) => visitor.visit_u64(number),
+        Scalar::U128(number) => visitor.visit_u128(number),
+        Scalar::I8(number) => visitor.visit_i8(number),
+        Scalar::I16(number) => visitor.visit_i16(number),
+        Scalar::I32(number) => visitor.visit_i32(number),
+        Scalar::I64(number) => visitor.visit_i64(number),
+        Scalar::I128(number) => visitor.visit_i128(number),
+        Scalar::Char(value) => visitor.visit_char(value),
     }
 }
 
