@@ -41,6 +41,34 @@ pub(crate) fn is_possible(
     search(model, normal, storage, false, may_restart).is_some()
 }
 
+/// Returns `true` if a reply of the process may depend on a request that it has stored in a variable.
+pub(crate) fn replies_from_stored_request(
+    model: &Model,
+    normal: &Normal,
+    storage: &ProcessStorage<'_>,
+) -> bool {
+    let [requests] = storage.mapped_via(Kind::Requests)[..] else {
+        return false;
+    };
+    let [replies] = storage.mapped_via(Kind::Replies)[..] else {
+        return false;
+    };
+    let code = ProcessCode::new(model, normal, storage.process);
+    let dependencies = Dependencies::new(storage, &code, requests.parameter);
+
+    let uses_stored_request = |step: &Step| match step {
+        Step::Write {
+            parameter, value, ..
+        } if code.referent(*parameter) == replies.parameter => {
+            let origins = dependencies.of(value);
+            let is_request = |origin: &Origin| matches!(origin, Origin::Request(_));
+            origins.contains(&Origin::State) && origins.iter().any(is_request)
+        }
+        _ => false,
+    };
+    code.steps().into_iter().any(uses_stored_request)
+}
+
 /// Returns `true` if a crash can change the label of a process, or one of its plain variables.
 pub(crate) fn has_volatile_state(
     model: &Model,

@@ -80,6 +80,7 @@ impl Emitter<'_> {
             return storage.recovers()
                 && !overlap::has_volatile_state(model, normal, storage)
                 && !overlap::mentions_id(model, sets.choices)
+                && overlap::replies_from_stored_request(model, normal, storage)
                 && overlap::is_possible(model, normal, storage, false);
         };
 
