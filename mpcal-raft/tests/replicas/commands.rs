@@ -116,8 +116,9 @@ async fn a_retry_may_build_its_hash_set_again() {
 async fn a_node_with_another_secret_gets_no_answers() {
     let cluster = Cluster::new(3);
     let config = |id, word: &str| cluster.config(id).secret(Secret::new(word.repeat(4)));
-    let one = Replica::start(config(1, "right")).await.unwrap();
-    let _two = Replica::<Journal>::start(config(2, "right")).await.unwrap();
+    let found = |id| Replica::<Journal>::start(config(id, "right").assume_new());
+    let one = found(1).await.unwrap();
+    let _two = found(2).await.unwrap();
     let three = config(3, "wrong").request_timeout(Duration::from_secs(1));
     let three = Replica::<Journal>::start(three).await.unwrap();
 

@@ -18,6 +18,11 @@ async fn start(id: u64, directory: &str, ports: Ports) -> Result<Replica<Journal
     Replica::start(config(id, directory, ports)).await
 }
 
+/// Starts a founder that does not wait for the others.
+async fn start_new(id: u64, directory: &str, ports: Ports) -> Result<Replica<Journal>> {
+    Replica::start(config(id, directory, ports).assume_new()).await
+}
+
 fn config(id: u64, directory: &str, ports: Ports) -> Config {
     Config::member(id, directory, (1..).zip(ports.map(address)))
         .election_timeout(ELECTION_TIMEOUT)
@@ -151,8 +156,8 @@ fn a_copy_with_the_address_of_a_running_member_does_not_start() {
 fn strangers_neither_halt_nor_lead_a_member() {
     simulate(|| async {
         let [one, two, three] = found().await?;
-        let first = start(1, "other1", STAGING).await?;
-        let second = start(2, "other2", STAGING).await?;
+        let first = start_new(1, "other1", STAGING).await?;
+        let second = start_new(2, "other2", STAGING).await?;
         for id in [1, 2, 1, 2, 1, 2] {
             first.transfer_leadership(id).await?;
         }
@@ -195,8 +200,8 @@ fn a_stranger_does_not_halt_a_single_node() {
 fn the_directory_of_another_cluster_is_refused_but_stays_usable() {
     simulate(|| async {
         let [_one, _two, three] = found().await?;
-        let other = start(3, "other3", STAGING).await?;
-        let _peer = start(2, "other2", STAGING).await?;
+        let other = start_new(3, "other3", STAGING).await?;
+        let _peer = start_new(2, "other2", STAGING).await?;
         append(&other, 5).await;
         pause(1).await;
         stop([three, other]).await;
@@ -445,8 +450,8 @@ fn empty_founders_confirm_each_other_in_any_order() {
 #[test]
 fn a_late_founder_joins_a_group_that_was_founded_without_it() {
     simulate(|| async {
-        let found = |id: u64| Replica::start(config(id, &id.to_string(), PRODUCTION).assume_new());
-        let [one, _two]: [Replica<Journal>; 2] = [found(1).await?, found(2).await?];
+        let one = start_new(1, "1", PRODUCTION).await?;
+        let _two = start_new(2, "2", PRODUCTION).await?;
         append(&one, 1).await;
 
         assert_eq!(length(&restart(3).await?).await, 1);

@@ -116,6 +116,25 @@ fn a_majority_goes_on_and_a_replica_that_lags_too_far_stops() {
     assert!(failure.contains("too far behind"), "{failure}");
 }
 
+/// Accepts the change of `NumNotes` or the loss that `refusal` names. Returns `false` if it names no new one.
+fn accept(cluster: &mut Cluster<Constants>, refusal: &str) -> bool {
+    let settings = &mut cluster.settings;
+    for (flag, accepted) in [
+        ("`--accept-change ", &mut settings.accept_change),
+        ("`--accept-loss ", &mut settings.accept_loss),
+    ] {
+        let Some((_, rest)) = refusal.split_once(flag) else {
+            continue;
+        };
+        let id = rest[..16].to_owned();
+        if !accepted.contains(&id) {
+            accepted.push(id);
+            return true;
+        }
+    }
+    false
+}
+
 /// Runs one replica for each of `directories` on the simulated machine, until all have read the same `total` notes.
 async fn run(note_count: i64, directories: &[&str], total: usize) -> Result<Notes, BoxError> {
     let mut nodes = Vec::new();
@@ -127,11 +146,22 @@ async fn run(note_count: i64, directories: &[&str], total: usize) -> Result<Note
         for (port, node) in (7000..).zip(&mut cluster.nodes) {
             node.address = format!("10.0.0.1:{port}").parse()?;
         }
-        nodes.push(
-            journal::deployment()
-                .start(&cluster, &format!("replica-{id}"))
-                .await?,
-        );
+
+        // The nodes start one by one, and only the first run has a single note.
+        cluster.settings.is_new = note_count == 1;
+        let deployment = journal::deployment();
+        let name = format!("replica-{id}");
+        nodes.push(loop {
+            let refusal = match deployment.start(&cluster, &name).await {
+                Ok(node) => break node,
+                Err(refusal) => refusal.to_string(),
+            };
+
+            // Only the replacement has lost a log.
+            let is_expected = *data == "new" || !refusal.contains("--accept-loss");
+            assert!(is_expected && accept(&mut cluster, &refusal), "{refusal}");
+            host::sleep(SECOND / 10).await;
+        });
     }
 
     let mut all = Vec::new();
@@ -191,7 +221,9 @@ async fn publish_before_the_peers_start() -> Result<(), BoxError> {
         node.address = format!("10.0.0.1:{port}").parse()?;
     }
 
+    cluster.settings.is_new = true;
     let mut writer = deployment.start(&cluster, "writer").await?;
+    cluster.settings.is_new = false;
     let error = writer.run_until(pending()).await.unwrap_err().to_string();
     assert!(error.contains("may be uncommitted (1)"), "{error}");
     drop(writer);
@@ -225,7 +257,7 @@ fn a_finished_writer_commits_its_append_or_fails() {
 /// Runs one replica on real files until it has read `count` notes.
 fn run_alone(data: &Path, count: i64) -> Result<Notes, BoxError> {
     let port = mpcal_test_support::free_port();
-    let cluster = layout(1, count, port)
+    let mut cluster = layout(1, count, port)
         .data(data)
         .timer("tick", SECOND / 100);
 
@@ -233,7 +265,19 @@ fn run_alone(data: &Path, count: i64) -> Result<Notes, BoxError> {
         .enable_all()
         .build()?;
     runtime.block_on(async {
-        let mut running = journal::deployment().start_all(&cluster).await?;
+        let deployment = journal::deployment();
+        let mut running = loop {
+            let refusal = match deployment.start_all(&cluster).await {
+                Ok(running) => break running,
+                Err(refusal) => refusal.to_string(),
+            };
+            if !accept(&mut cluster, &refusal) {
+                return Err(BoxError::from(refusal));
+            }
+
+            // The refused node releases its port in the background.
+            host::sleep(SECOND / 4).await;
+        };
         let replica = running.process(1)?;
         let notes = running
             .watch(async { Ok::<_, BoxError>(read(replica, count as usize).await) })

@@ -17,9 +17,10 @@ fn self_signed() -> Tls {
 async fn only_a_node_with_a_trusted_certificate_catches_up() {
     let cluster = Cluster::new(3);
     let tls = self_signed();
-    let start = |id| Replica::<Journal>::start(cluster.config(id).tls(tls.clone()));
-    let one = start(1).await.unwrap();
-    let _two = start(2).await.unwrap();
+    let trusted = |id| cluster.config(id).tls(tls.clone());
+    let found = |id| Replica::<Journal>::start(trusted(id).assume_new());
+    let one = found(1).await.unwrap();
+    let _two = found(2).await.unwrap();
     append(&one, 20).await;
 
     let config = cluster
@@ -30,7 +31,8 @@ async fn only_a_node_with_a_trusted_certificate_catches_up() {
     assert_eq!(untrusted.read(|_| ()).await, Err(Error::TimedOut));
     untrusted.node().shutdown().await.unwrap();
 
-    assert_eq!(length(&start(3).await.unwrap()).await, 20);
+    let three = Replica::<Journal>::start(trusted(3)).await.unwrap();
+    assert_eq!(length(&three).await, 20);
 }
 
 #[tokio::test]
