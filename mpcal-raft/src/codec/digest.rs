@@ -8,13 +8,13 @@ use std::fmt;
 use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use super::extended;
+use super::{decode_own, extended};
 
 /// Returns the digest of an encoded value.
 pub(crate) fn digest(bytes: &[u8]) -> u64 {
     let parsed = match bytes.strip_prefix(&extended::PREFIX) {
         Some(mut rest) => Hash::deserialize(&mut extended::Reader::new(&mut rest)).ok(),
-        None => rmp_serde::from_slice(bytes).ok(),
+        None => decode_own(bytes).ok(),
     };
     parsed.unwrap_or_else(|| Hash::of(Kind::Unparsed, bytes)).0
 }
