@@ -91,7 +91,7 @@ fn a_node_copies_an_unassigned_parameter_to_a_dynamic_variable() {
     let statements = r#"copy := shared; a: shared := 1; copy := <<1>>; b: copy := {{"a"}};
         c: copy := [f |-> 1]; d: copy := defaultInitValue; print copy[1] + copy.f;"#;
     let model = project(COLLECTOR, &[(USE, statements)]);
-    model.expect("check M.tla", 0, "`copy` has no single type");
+    model.expect("check M.tla", 0, "`copy` uses the dynamic type");
     model.expect("rust M.tla", 0, "rt::read_slot(");
 }
 

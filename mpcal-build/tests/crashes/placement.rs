@@ -5,6 +5,7 @@ use super::{MEMORY, MESSAGES, PASSED, STORED, project};
 use crate::project::Project;
 
 const VERIFY: &str = "verify --cluster cluster.toml m.tla";
+const WITHOUT_CRASHES: &str = "verify --cluster cluster.toml --crashes 0 m.tla";
 
 /// Peers that each broadcast twice before they receive.
 const EXCHANGE: &str = r"---- MODULE m ----
@@ -131,7 +132,7 @@ fn the_constants_are_those_of_the_cluster() {
         &["'east', 'west'"],
         settings,
     );
-    project.expect(VERIFY, 0, "Peers = {east, west}");
+    project.expect(WITHOUT_CRASHES, 0, "Peers = {east, west}");
     project.expect(
         &format!("{VERIFY} --crashes 1"),
         1,
@@ -161,13 +162,13 @@ fn a_full_link_blocks_or_loses() {
             &["'a'", "'b'"],
             "resources.net.capacity = 1",
         )
-        .expect(VERIFY, 1, "deadlock");
+        .expect(WITHOUT_CRASHES, 1, "deadlock");
         deployed(
             exchange(model),
             &["'a'", "'b'"],
             "resources.net.capacity = 2",
         )
-        .expect(VERIFY, 0, PASSED);
+        .expect(WITHOUT_CRASHES, 0, PASSED);
     }
 
     let overflowing = deployed(
@@ -175,16 +176,16 @@ fn a_full_link_blocks_or_loses() {
         &["1", "2"],
         "mailboxes.inbox_capacity = 1",
     );
-    overflowing.expect(VERIFY, 1, "KeepsLast is violated");
+    overflowing.expect(WITHOUT_CRASHES, 1, "KeepsLast is violated");
 }
 
 #[test]
 fn only_a_default_capacity_is_assumed() {
     let with = |settings| deployed(exchange(EXCHANGE), &["'a'", "'b'"], settings);
-    with("").expect(VERIFY, 0, "no queue");
+    with("").expect(WITHOUT_CRASHES, 0, "no queue");
     assert!(
         !with("resources.net.capacity = 2")
-            .expect(VERIFY, 0, PASSED)
+            .expect(WITHOUT_CRASHES, 0, PASSED)
             .contains("no queue")
     );
 }

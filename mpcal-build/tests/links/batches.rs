@@ -39,7 +39,7 @@ Quiet == net[2] = <<>>
 }
 
 fn project(macros: [&str; 2], sends: &str, invariant: &str) -> Project {
-    let entries = format!("INVARIANT {invariant} CHECK_DEADLOCK FALSE");
+    let entries = format!("\\* @crashes: 0;\nINVARIANT {invariant} CHECK_DEADLOCK FALSE");
     Project::new(&[("m.tla", &model(macros, sends)), ("m.cfg", &entries)])
 }
 

@@ -127,7 +127,7 @@ fn a_crash_forgets_the_view() {
     let model = module(r"get: assert view \subseteq msgs; view := msgs; goto get;")
         .replace("x = 0, view", "x = 0,\n\\* @durable\nview");
     let project = project(&model, 1, "");
-    project.expect("verify m.tla", 0, "");
+    project.expect("verify --crashes 0 m.tla", 0, "");
     project.expect("verify --crashes 1 m.tla", 1, "NodeCrash({2})");
 }
 

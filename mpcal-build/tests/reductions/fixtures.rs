@@ -234,7 +234,7 @@ reduced by:
     let shcounter = "
 not reduced:
     the values {1, 2, 3} are not all permuted, because this expression uses them as numbers
-        shcounter.tla:96:26: promised < message.from
+        shcounter.tla:95:26: promised < message.from
 ";
 
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();

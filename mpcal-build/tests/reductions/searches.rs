@@ -158,7 +158,11 @@ fn a_crash_keeps_a_durable_variable_alive() {
     assert_eq!(full.error(), None);
     assert!(reduced.kinds().contains(&"symmetry"), "{}", reduced.output);
 
-    for (flags, code) in [("", 0), ("--crashes 1", 1), ("--crashes 1 --as-tla", 1)] {
+    for (flags, code) in [
+        ("--crashes 0", 0),
+        ("--crashes 1", 1),
+        ("--crashes 1 --as-tla", 1),
+    ] {
         assert_eq!(
             compare(&restarts("choice < 1", "TRUE"), flags).1.code,
             Some(code)

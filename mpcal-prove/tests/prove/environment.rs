@@ -99,7 +99,11 @@ fn crashes_are_unlimited_and_may_share_a_node() {
     };
 
     let once = body("starts[1] = IF pc[1] = \"a\" THEN 0 ELSE 1");
-    assert_contains(&check(&once, "", Proved), "nodes crash only where");
+    assert_contains(
+        &check(&once, "@crashes: 0;", Proved),
+        "nodes crash only where",
+    );
+    check(&once, "", False);
 
     check(&body("starts[1] < 5"), "@crashes: 1;", False);
     check(&body("starts[1] >= 0"), "@crashes: 1;", Proved);

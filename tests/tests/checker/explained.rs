@@ -216,7 +216,7 @@ fn a_killed_node_is_validated_with_its_cluster_file() {
         "constants.Price = 10\n[[node]]\nname = 'n'\naddress = '127.0.0.1:0'\nprocesses = [1]";
     for (file, text) in [
         ("m.tla", model),
-        ("m.cfg", "CONSTANT Price = 1"),
+        ("m.cfg", "\\* @crashes: 0;\nCONSTANT Price = 1"),
         ("cluster.toml", cluster),
     ] {
         fs::write(directory.path().join(file), text).expect("the file can be written");
