@@ -240,13 +240,9 @@ fn harmless_syntax_that_tlc_rejects_gets_a_warning() {
 }
 
 #[test]
-fn generated_rust_warns_of_an_override_that_it_ignores() {
+fn generated_rust_refuses_an_invalid_override() {
     for entries in ["Size <- Fiev", "Size <- Thrice"] {
-        project("Size", entries).expect(
-            "check M.tla",
-            0,
-            "generated code uses the module's own `Size`",
-        );
+        project("Size", entries).expect("check M.tla", 1, "error[override-reach]");
     }
 }
 

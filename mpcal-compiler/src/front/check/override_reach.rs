@@ -12,6 +12,10 @@ pub(crate) fn refuse_unapplied_overrides(model: &Model, normal: &Normal, out: &m
         let mut roots = production::roots(model, normal);
         roots.extend(model.assumes.iter().chain(&model.extended_assumes));
 
+        // A program can read a global variable that no process uses.
+        let globals = model.globals.iter().map(|id| model.variable(*id));
+        roots.extend(globals.filter_map(|global| production::expression(&global.initial)));
+
         let mut first_use = None;
         production::walk(model, roots, &mut |e, pending| {
             if callee(model, e) == Some(entry.target) {
