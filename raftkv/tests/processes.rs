@@ -292,7 +292,8 @@ fn a_server_without_a_certificate_is_left_out() {
         "[tls]\nauthority = 'all.pem'\ncertificate = 'all.pem'\nkey = 'all.key'\nname = 'raftkv'\n";
     write("cluster.toml", format!("{plain}{tls}"));
     write("server-3.toml", plain);
-    cluster.run_all();
+    (0..2).for_each(|server| cluster.run_new(server));
+    cluster.run(2);
     assert_eq!(cluster.json(&["put", "key", "value"])["version"], 1);
     let status = cluster.json(&["status"]);
     assert_eq!(
