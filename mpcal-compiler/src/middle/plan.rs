@@ -252,12 +252,12 @@ impl Planner<'_> {
                 .for_each(|conjunct| self.assumption(conjunct));
         }
 
-        // The back end recognizes assumptions about these sets by their written form.
+        // The back end recognizes assumptions about opaque sets by their written form.
         let model = &self.written.model;
-        let is_unbounded = |id| model.open_sets.contains(&id) || model.opaque_type(id).is_some();
+        let is_opaque = |id| model.opaque_type(id).is_some();
         if !constants_of(model, vec![&*assumption])
             .into_iter()
-            .any(is_unbounded)
+            .any(is_opaque)
         {
             self.root(assumption);
         }

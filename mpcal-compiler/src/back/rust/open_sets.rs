@@ -15,12 +15,15 @@ impl Emitter<'_> {
         sets.any(|set| constants_of(self.model, vec![e]).contains(set))
     }
 
-    /// Generates `a \subseteq b` if `op` is that operator and `a` mentions an open set. `b` may be infinite.
+    /// Generates `a \subseteq b` if `op` is that operator and `a` mentions an open set. `b` may be infinite, because
+    /// this test is the fallback for one that has no plan.
     pub(super) fn open_subset(&self, op: &Operator, args: &[Expr], scope: &Scope) -> Option<Code> {
         let ([ids, allowed], Op::SubsetEq) = (args, op.id) else {
             return None;
         };
-        if !self.mentions_open_set(ids) {
+        let is_listed = matches!(allowed.kind, ExprKind::Set(_) | ExprKind::Constant(_))
+            && self.type_of(allowed) == self.type_of(ids);
+        if is_listed || !self.mentions_open_set(ids) {
             return None;
         }
 

@@ -128,11 +128,11 @@ fn a_check_that_new_members_would_invalidate_is_reported() {
     assert!(report("Workers |-> {}", "1..2 |-> {}", constants).contains("has no entry"));
     assert!(report("", "", "Workers = {1} All = 0").contains("at least two ids"));
 
-    let skipped = report(r"Nat \ {Hub}", "1..All", "Workers = {1, 2} All = 9");
-    assert!(
-        skipped.contains("nodes have no value for `All`"),
-        "{skipped}"
-    );
+    // A joining node evaluates a checker-only constant only if it has a literal value.
+    let bounded = |constants| report(r"Nat \ {Hub}", "1..All", constants);
+    assert_eq!(bounded("Workers = {1, 2} All = 9"), "");
+    let refused = bounded("Workers = {1, 2}");
+    assert!(refused.contains("a joining node cannot check"), "{refused}");
 }
 
 #[tokio::test]
