@@ -112,17 +112,19 @@ fn each_clause_of_a_library_is_checked() {
         ),
         (("Empty(Ids)", "Empty({1})"), "wrong initial value"),
         (("ref log, 0", "ref log, ref total"), "sharing `total`"),
-        (("while (TRUE)", "while (count = 0)"), "early-exit"),
     ];
     for (edit, report) in cases {
-        project(LOG, &[edit]).expect("check M.tla", 0, report);
+        project(LOG, &[edit]).expect("check M.tla", 1, report);
     }
+
+    let ends = ("while (TRUE)", "while (count = 0)");
+    project(LOG, &[ends]).expect("check M.tla", 0, "warning[early-exit]");
 
     let hub = (
         "via Log;",
         "via Log; process (hub = 0) == instance Replica(ref log, 0) mapping log via Log;",
     );
-    project(LOG, &[OPEN, hub]).expect("check M.tla", 0, "an open set cannot use `Log`");
+    project(LOG, &[OPEN, hub]).expect("check M.tla", 1, "an open set cannot use `Log`");
 }
 
 #[test]
@@ -214,7 +216,7 @@ fn the_initial_value_of_a_standard_link_is_evaluated() {
         ("net = [", "net = [["),
         ("<<>>], faults", "<<>>] EXCEPT ![0] = 1 :> <<1>>], faults"),
     ];
-    project(HUB, &edits).expect("check M.tla", 0, "`net[0]` starts as");
+    project(HUB, &edits).expect("check M.tla", 1, "`net[0]` starts as");
 }
 
 #[test]
@@ -339,6 +341,10 @@ fn a_members_id_must_be_bounded_or_tested() {
 
     let remedies = [
         ("ASSUME TRUE", r"ASSUME Ids \subseteq 1..4"),
+        (
+            "ASSUME TRUE",
+            r"ASSUME Ids \subseteq 1..4 /\ Ids \subseteq {1, 2, 3}",
+        ),
         ("ASSUME TRUE", r"ASSUME \A n \in Ids : n \in 1..3"),
         (
             "seen[id] := TRUE;",

@@ -261,7 +261,7 @@ fn a_misplaced_annotation_is_reported_but_a_heading_is_not() {
         "  variables count",
         "  \\* @history: unstored;\n  variables count",
     );
-    project(&misplaced, "").expect("check relay.tla", 0, "`@history` has no effect");
+    project(&misplaced, "").expect("check relay.tla", 1, "`@history` has no effect");
 
     let heading = edited(
         "CONSTANT Tag",
