@@ -634,7 +634,7 @@ fn a_translation_needs_no_file_of_its_libraries() {
     }
     tools.translate(directory, "capture.tla");
 
-    for (name, state_count) in [("capture", 15), ("squares", 9)] {
+    for (name, state_count) in [("capture", 30), ("squares", 9)] {
         let output = tools.check(directory, &format!("{name}.tla"), &format!("{name}.cfg"));
         assert!(output.contains("No error has been found"), "{output}");
         assert_eq!(distinct_states(&output), Some(state_count));
