@@ -654,10 +654,15 @@ fn a_comment_that_only_starts_like_an_annotation_is_prose() {
     let block = "variables x = 0;
                  \\* @rust: see the main program
                  process (p = 1) {
-                   \\* @durable: x is written to disk here
                    a: x := x + 1;
                  }";
     assert!(!rust_of("Naturals", block).contains("fn deployment"));
+
+    // Its author expects durability, so this one is misplaced.
+    let durable =
+        compilation("variables x = 0; {\n\\* @durable: x is written to disk here\na: x := 1; }");
+    let _ = durable.model();
+    assert_eq!(codes(&durable), ["ignored-annotation"]);
 }
 
 #[test]

@@ -54,6 +54,14 @@ impl Model<'_> {
         rust.unwrap_or_else(|| panic!("{}", model.report(false)))
     }
 
+    /// Checks that the build fails because a node would ignore `count` entries of the configuration.
+    #[track_caller]
+    fn assert_refuses_overrides(self, count: usize) {
+        let compilation = self.compile();
+        assert!(compilation.rust().is_none());
+        assert_eq!(codes(&compilation), vec!["override-reach"; count]);
+    }
+
     /// Checks that the Rust is the same if no theorem is named `IsLarge`.
     #[track_caller]
     fn assert_ignores_theorem(self) {
@@ -67,6 +75,19 @@ impl Model<'_> {
         };
         assert_eq!(self.rust(), unnamed.rust());
     }
+}
+
+/// Returns `rust` without the bodies of the methods that check the assumptions.
+fn without_checks(rust: &str) -> String {
+    let mut rest = rust.to_owned();
+    for (start, end) in [
+        ("fn check(", "fn for_production("),
+        ("fn check_production(", "fn production_identity("),
+    ] {
+        let body = rest.find(start).unwrap()..rest.find(end).unwrap();
+        rest.replace_range(body, "");
+    }
+    rest
 }
 
 #[test]
@@ -101,13 +122,13 @@ fn an_assumption_that_was_left_out_changes_no_type() {
 }
 
 #[test]
-fn an_override_that_was_ignored_changes_no_hash() {
+fn an_override_that_names_a_theorem_is_refused() {
     let model = Model {
         units: "THEOREM IsLarge == N > 4711 Other == IF IsLarge THEN 1 ELSE 2",
         configuration: "CONSTANT N = 4 Limit <- Other",
         ..Model::default()
     };
-    model.assert_ignores_theorem();
+    model.assert_refuses_overrides(1);
 }
 
 #[test]
@@ -165,7 +186,7 @@ fn a_node_checks_an_operator_that_an_extended_module_also_assumes() {
         rust.contains("4711") && !rust.contains("DEFAULT_INIT"),
         "{rust}"
     );
-    assert_eq!(rust, model.rust());
+    assert_eq!(without_checks(&rust), without_checks(&model.rust()));
 }
 
 #[test]
@@ -190,18 +211,17 @@ fn a_valid_operator_of_an_assumption_that_was_left_out_is_generated_once() {
         ..Model::default()
     };
     let broken = format!("{} /\\ Unknown", model.base);
-    assert_eq!(
-        Model {
-            base: &broken,
-            ..model
-        }
-        .rust(),
-        model.rust()
-    );
+    let rust = Model {
+        base: &broken,
+        ..model
+    }
+    .rust();
+    assert!(rust.contains("rt::assume_configured("), "{rust}");
+    assert_eq!(without_checks(&rust), without_checks(&model.rust()));
 }
 
 #[test]
-fn a_replacement_with_errors_is_ignored_for_each_entry() {
+fn a_replacement_with_errors_is_refused_for_each_entry() {
     let model = Model {
         items: "archetype B() variables k = Bound; { b: skip; }",
         extends: ", Base",
@@ -209,8 +229,7 @@ fn a_replacement_with_errors_is_ignored_for_each_entry() {
         units: "Other == Unknown + 4711",
         configuration: "CONSTANT N = 4 Limit <- Other Bound <- Other",
     };
-    let rust = model.rust();
-    assert!(!rust.contains("4711"), "{rust}");
+    model.assert_refuses_overrides(2);
 }
 
 #[test]
@@ -229,7 +248,7 @@ fn an_override_can_use_an_operator_of_an_assumption_that_was_left_out() {
 }
 
 #[test]
-fn a_node_checks_the_operator_whose_override_is_ignored() {
+fn an_assumption_cannot_use_an_operator_whose_override_is_ignored() {
     let model = Model {
         extends: ", Base",
         base: "CONSTANT K THEOREM IsLarge == K > 4711 Def == IsLarge ASSUME Def",
@@ -237,9 +256,5 @@ fn a_node_checks_the_operator_whose_override_is_ignored() {
         configuration: "CONSTANT N = 4 K = 5000 Def <- Other",
         ..Model::default()
     };
-    let rust = model.rust();
-    assert!(
-        rust.contains("4711") && !rust.contains("DEFAULT_INIT"),
-        "{rust}"
-    );
+    model.assert_refuses_overrides(1);
 }
