@@ -12,6 +12,8 @@ mod generated_names;
 mod inboxes;
 #[path = "compilation/named_statements.rs"]
 mod named_statements;
+#[path = "compilation/open_calls.rs"]
+mod open_calls;
 #[path = "compilation/operator_types.rs"]
 mod operator_types;
 #[path = "compilation/readable_rust.rs"]

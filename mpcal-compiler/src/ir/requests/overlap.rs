@@ -41,32 +41,59 @@ pub(crate) fn is_possible(
     search(model, normal, storage, false, may_restart).is_some()
 }
 
-/// Returns `true` if a reply of the process may depend on a request that it has stored in a variable.
-pub(crate) fn replies_from_stored_request(
+/// The sources of a process's replies that can outlive a crash.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct ReplySources {
+    /// `true` if a reply may depend on a request that the process has stored in a variable.
+    pub(crate) has_stored_request: bool,
+    /// `true` if a reply depends on a message from a link, and no condition does. The process then cannot tell an old
+    /// answer from a new one.
+    pub(crate) has_untested_message: bool,
+}
+
+/// Returns the sources of the replies of a process that has one `Requests` and one `Replies`.
+pub(crate) fn reply_sources(
     model: &Model,
     normal: &Normal,
     storage: &ProcessStorage<'_>,
-) -> bool {
+) -> ReplySources {
+    let mut sources = ReplySources::default();
     let [requests] = storage.mapped_via(Kind::Requests)[..] else {
-        return false;
+        return sources;
     };
     let [replies] = storage.mapped_via(Kind::Replies)[..] else {
-        return false;
+        return sources;
     };
     let code = ProcessCode::new(model, normal, storage.process);
     let dependencies = Dependencies::new(storage, &code, requests.parameter);
+    let uses_message = |e: &Expr| dependencies.of(e).contains(&Origin::Message);
 
-    let uses_stored_request = |step: &Step| match step {
-        Step::Write {
-            parameter, value, ..
-        } if code.referent(*parameter) == replies.parameter => {
-            let origins = dependencies.of(value);
-            let is_request = |origin: &Origin| matches!(origin, Origin::Request(_));
-            origins.contains(&Origin::State) && origins.iter().any(is_request)
+    let mut is_tested = false;
+    for end in code.ends() {
+        if let End::If(condition, ..) = end {
+            is_tested |= uses_message(condition);
         }
-        _ => false,
-    };
-    code.steps().into_iter().any(uses_stored_request)
+    }
+    for step in code.steps() {
+        match step {
+            Step::Await(condition) | Step::If(condition, ..) => {
+                is_tested |= uses_message(condition);
+            }
+            Step::Write {
+                parameter, value, ..
+            } if code.referent(*parameter) == replies.parameter => {
+                let origins = dependencies.of(value);
+                let is_request = |origin: &Origin| matches!(origin, Origin::Request(_));
+                sources.has_stored_request |=
+                    origins.contains(&Origin::State) && origins.iter().any(is_request);
+                sources.has_untested_message |= origins.contains(&Origin::Message);
+            }
+            _ => {}
+        }
+    }
+
+    sources.has_untested_message &= !is_tested;
+    sources
 }
 
 /// Returns `true` if a crash can change the label of a process, or one of its plain variables.
@@ -190,6 +217,8 @@ enum Origin {
     Waiter,
     /// A variable that the process changes.
     State,
+    /// A message from a standard link.
+    Message,
 }
 
 /// The origins of each name of a process, whatever the order of the steps.
@@ -206,6 +235,11 @@ impl Dependencies {
                 .parameter(code.referent(id))
                 .is_none_or(|stored| stored.mapping.is_none())
         };
+        let is_link = |id| {
+            storage
+                .parameter(code.referent(id))
+                .is_some_and(|stored| stored.delivery().is_some())
+        };
         let mut all = Self::default();
         loop {
             let before = all.clone();
@@ -215,6 +249,11 @@ impl Dependencies {
                         bound, parameter, ..
                     } if code.referent(*parameter) == requests => {
                         all.bind(*bound, BTreeSet::from([Origin::Request(*bound)]));
+                    }
+                    Step::Read {
+                        bound, parameter, ..
+                    } if is_link(*parameter) => {
+                        all.bind(*bound, BTreeSet::from([Origin::Message]));
                     }
                     Step::Read {
                         bound, parameter, ..

@@ -75,15 +75,6 @@ impl Emitter<'_> {
     /// than giving a stored request's reply to a caller from after the restart.
     fn overlaps_across_crashes(&self, instance: &Instance<'_>, sets: &RequestSets<'_>) -> bool {
         let (model, normal, storage) = (self.written.0, self.written.1, &instance.storage);
-        let Some(reply) = overlap::find(model, normal, storage) else {
-            // A crash loses no call of a process that keeps all its state.
-            return storage.recovers()
-                && !overlap::has_volatile_state(model, normal, storage)
-                && !overlap::mentions_id(model, sets.choices)
-                && overlap::replies_from_stored_request(model, normal, storage)
-                && overlap::is_possible(model, normal, storage, false);
-        };
-
         let links: Vec<_> = storage
             .parameters
             .iter()
@@ -91,7 +82,25 @@ impl Emitter<'_> {
             .collect();
         let has_only_durable_links =
             !links.is_empty() && links.iter().all(|link| *link == Delivery::Durable);
-        storage.is_durable || has_only_durable_links || (reply.is_certain && storage.recovers())
+
+        if let Some(reply) = overlap::find(model, normal, storage) {
+            return storage.is_durable
+                || has_only_durable_links
+                || (reply.is_certain && storage.recovers());
+        }
+        if !storage.recovers() || overlap::mentions_id(model, sets.choices) {
+            return false;
+        }
+
+        // A durable link delivers the answer to a call from before the crash, and the process passes it on.
+        let sources = overlap::reply_sources(model, normal, storage);
+        let is_volatile = overlap::has_volatile_state(model, normal, storage);
+        let relays_old_answer = has_only_durable_links && sources.has_untested_message;
+
+        // A crash loses no call of a process that keeps all its state.
+        let answers_old_request = !is_volatile && sources.has_stored_request;
+        (relays_old_answer || answers_old_request)
+            && overlap::is_possible(model, normal, storage, is_volatile)
     }
 
     /// Generates the test for the accepted requests, which are either declared or the only ones that cannot fail.
