@@ -521,6 +521,20 @@ impl Wal {
         names
     }
 
+    /// Returns the names of the stored values that no resource has had open. An outbox is left out, because its link opens
+    /// it only once the receiver has an address.
+    pub(crate) fn never_claimed(&self) -> Vec<String> {
+        let mut names = self.unclaimed();
+        names.retain(|name| !self.0.catalog.was_released(name) && !self.is_waiting_outbox(name));
+        names
+    }
+
+    /// Returns `true` if `name` is an outbox of a link that is open.
+    pub(crate) fn is_waiting_outbox(&self, name: &str) -> bool {
+        name.match_indices(" to ")
+            .any(|(end, _)| self.is_claimed(&name[..end]))
+    }
+
     /// Returns `true` if a log that was just opened holds no value.
     pub(crate) fn is_empty(&self) -> bool {
         self.0.catalog.unclaimed().is_empty()

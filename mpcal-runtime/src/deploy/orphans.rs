@@ -8,7 +8,6 @@ use super::error::{Error, Result, list};
 use super::node::NodeCore;
 use crate::base::shard_name;
 use crate::host::{self, log_warning};
-use crate::wal::Wal;
 
 impl Settings {
     /// Returns `true` if `discard` covers the stored `name`.
@@ -25,12 +24,6 @@ fn is_part_of(name: &str, whole: &str) -> bool {
         .is_some_and(|rest| rest.is_empty() || rest.starts_with(['[', '(', '.', '/', ' ']))
 }
 
-/// Returns `true` if `name` is an outbox of a link that is open. The link opens it once its receiver has an address.
-fn is_waiting_outbox(name: &str, wal: &Wal) -> bool {
-    name.match_indices(" to ")
-        .any(|(end, _)| wal.is_claimed(&name[..end]))
-}
-
 impl NodeCore {
     /// Fails if the node's log has orphans, except those that are to be discarded, which it returns.
     pub(super) fn check_orphans(&self) -> Result<Vec<String>> {
@@ -43,7 +36,7 @@ impl NodeCore {
             .partition(|name| self.cluster.settings.discards(name));
         let (waiting, orphans): (Vec<_>, Vec<_>) = unused
             .into_iter()
-            .partition(|name| is_waiting_outbox(name, &wal));
+            .partition(|name| wal.is_waiting_outbox(name));
 
         // The members of an open set never have an address at the start.
         if !waiting.is_empty() && self.plan.open_sets.is_empty() {

@@ -404,12 +404,33 @@ impl Node {
     /// [`when_ready`](Self::when_ready).
     ///
     /// # Errors
-    /// Returns the first failure of an archetype or of a write-ahead log.
+    /// Returns the first failure of an archetype or of a write-ahead log. Also fails, before it reports readiness, if one
+    /// of those logs holds a value that no resource has opened, as after renaming a variable.
     pub async fn run(&mut self) -> Result<Counters, Error> {
+        if let Some(error) = self.unused_state() {
+            self.stop.stop();
+            self.outcome = Err(error);
+            return self.run_until(std::future::ready(())).await;
+        }
+
         let signal = process::shutdown_signal();
         process::notify_ready();
         self.call_ready_callbacks();
         self.run_until(signal).await
+    }
+
+    /// Returns the error for stored values that no resource has opened, if there are any.
+    fn unused_state(&self) -> Option<Error> {
+        let names: Vec<String> = self.logs.iter().flat_map(Wal::never_claimed).collect();
+        if names.is_empty() {
+            return None;
+        }
+
+        Some(Error::Resource(format!(
+            "the log holds values that no resource has opened: `{}`; renamed state would start from its initial value, so \
+             open them under these names before `Node::run`, or delete them with `Wal::discard`",
+            names.join("`, `")
+        )))
     }
 
     pub(crate) fn call_ready_callbacks(&mut self) {

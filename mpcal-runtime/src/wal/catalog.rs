@@ -51,6 +51,8 @@ struct CatalogState {
     unclaimed: BTreeMap<String, Arc<ResourceContent>>,
     /// The open resources, by name.
     claims: BTreeMap<String, Claim>,
+    /// The names whose resources have been dropped, and have left a value.
+    released_names: BTreeSet<String>,
 }
 
 /// A record that an open durable resource is using a name in the write-ahead log. Only one resource can use a name at a
@@ -185,6 +187,11 @@ impl Catalog {
         }
     }
 
+    /// Returns `true` if a resource with a value has had `name` since the log was opened, and has been dropped.
+    pub(super) fn was_released(&self, name: &str) -> bool {
+        self.names.lock().released_names.contains(name)
+    }
+
     /// Returns `true` if an open resource owns `name`.
     pub(super) fn is_claimed(&self, name: &str) -> bool {
         self.names.lock().claims.contains_key(name)
@@ -285,6 +292,7 @@ impl Catalog {
         let descriptor = names.claims.remove(name).and_then(|claim| claim.descriptor);
         if let Some(mut content) = content {
             content.descriptor = descriptor;
+            names.released_names.insert(name.to_owned());
             names.unclaimed.insert(name.to_owned(), Arc::new(content));
         }
         self.released.notify_all();

@@ -47,8 +47,12 @@ impl Wal {
         self.0.request_compaction().await
     }
 
-    /// Deletes the unclaimed values `names`. No record can delete a value, so this writes a snapshot without them.
-    pub(crate) async fn discard(&self, names: &[String]) -> io::Result<()> {
+    /// Deletes the [unclaimed](Self::unclaimed) values `names`. No record can delete a value, so this writes a snapshot
+    /// without them. The name of an open resource is ignored.
+    ///
+    /// # Errors
+    /// Fails like [`compact`](Self::compact).
+    pub async fn discard(&self, names: &[String]) -> io::Result<()> {
         if names.is_empty() {
             return Ok(());
         }

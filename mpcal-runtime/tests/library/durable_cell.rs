@@ -305,6 +305,32 @@ async fn a_name_has_one_owner_at_a_time() {
 }
 
 #[tokio::test]
+async fn a_node_refuses_a_log_whose_value_nothing_has_opened() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("wal");
+    let run = async |wal: Wal| {
+        let mut node = mpcal_runtime::Node::new();
+        node.stop_with(&wal);
+        node.run().await
+    };
+
+    // A resource that has been dropped again has still used its value.
+    let wal = open_log(&path);
+    Account::open(&wal).deposit(5).await.unwrap();
+    run(wal).await.unwrap();
+
+    let wal = open_log(&path);
+    let _ledger = open_ledger(&wal).unwrap();
+    let error = run(wal).await.unwrap_err().to_string();
+    assert!(error.contains("has opened: `balance`;"), "{error}");
+
+    let wal = open_log(&path);
+    let _ledger = open_ledger(&wal).unwrap();
+    wal.discard(&["balance".to_owned()]).await.unwrap();
+    run(wal).await.unwrap();
+}
+
+#[tokio::test]
 async fn a_state_of_another_type_is_refused_until_it_is_migrated() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("wal");
