@@ -123,14 +123,7 @@ impl Server {
         let (id, mut this_member) = identify(settings, &data, &port).await?;
         let mut origin = data.origin(id, settings, &constants)?;
 
-        // Left in a unit file, the flag would let a wiped majority found a second cluster.
         let stored = data.raft_log.load();
-        ensure!(
-            !settings.assumes_new || stored.last() == 0,
-            "--new is for a member's first start, but {} has data: remove the flag",
-            settings.data.display()
-        );
-
         let none = constants.no_configuration();
         let base = Some(&stored.snapshot.configuration).filter(|stored| **stored != none);
         let mut last = constants.newest(base.unwrap_or(&origin.0.configuration), &stored.log)?;
@@ -524,7 +517,21 @@ impl Cluster {
     /// # Errors
     /// Fails for the same reasons as [`server`](Self::server).
     pub async fn server_in(&self, network: &Network, id: i64) -> Result<Server> {
-        let settings = self.settings(network, id)?;
+        self.start_server(self.settings(network, id)?).await
+    }
+
+    /// Starts server `id` like [`server_in`](Self::server_in), and states that it
+    /// [has never run](ConsensusSettings::assumes_new). It then founds the cluster without the servers that are down.
+    ///
+    /// # Errors
+    /// Fails like `server_in`, or if the server has data.
+    pub async fn new_server_in(&self, network: &Network, id: i64) -> Result<Server> {
+        let mut settings = self.settings(network, id)?;
+        settings.consensus.assumes_new = true;
+        self.start_server(settings).await
+    }
+
+    async fn start_server(&self, settings: Settings) -> Result<Server> {
         let given = &self.constants;
         let constants = Constants {
             pre_vote: given.pre_vote,

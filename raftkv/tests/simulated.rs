@@ -23,7 +23,7 @@ use mpcal_check::simulation::{self, Faults, Liveness, PermanentFault, Simulation
 use mpcal_runtime::host::{self, Access};
 use parking_lot::Mutex;
 use raftkv::client::{Client, Error};
-use raftkv::cluster::Cluster;
+use raftkv::cluster::{Cluster, Server};
 use raftkv::config;
 use raftkv::model::Constants;
 use raftkv::store::blob;
@@ -110,9 +110,28 @@ fn cluster(seed: u64, sizes: &[usize], lease_reads: bool) -> Arc<Cluster> {
     })
 }
 
-/// Runs one incarnation of a server. Returns only with an error.
-async fn server(cluster: Arc<Cluster>, id: i64, observer: Arc<Mutex<Observer>>) -> Result<()> {
-    let mut server = cluster.server(id).await?;
+/// Starts a server that founds the cluster without its absent peers, unless it has data.
+async fn start_among_absent_peers(cluster: &Cluster, id: i64) -> Result<Server> {
+    match cluster.new_server_in(&cluster.network(), id).await {
+        Err(error) if error.to_string().contains("remove the flag") => {}
+        started => return started,
+    }
+    host::sleep(Duration::from_millis(10)).await;
+    cluster.server(id).await
+}
+
+/// Runs one incarnation of a server, whose peers `may_be_absent` for good. Returns only with an error.
+async fn server(
+    cluster: Arc<Cluster>,
+    id: i64,
+    may_be_absent: bool,
+    observer: Arc<Mutex<Observer>>,
+) -> Result<()> {
+    let mut server = if may_be_absent {
+        start_among_absent_peers(&cluster, id).await?
+    } else {
+        cluster.server(id).await?
+    };
     observer.lock().servers.insert(id, server.handle.clone());
     server.node().join().await?;
     bail!("server {id} stopped unexpectedly")
@@ -416,13 +435,14 @@ fn a_server_rejoins_at_a_new_address_and_clients_follow() {
                         .write_all(&moved_log.lock())?;
                 }
                 let lifetime = host::sleep(seconds(if name == "old 3" { 6 } else { 3600 }));
-                loaded
-                    .0
-                    .server_in(&loaded.1, id)
-                    .await?
-                    .node()
-                    .run_until(lifetime)
-                    .await?;
+                let (cluster, network) = &*loaded;
+                let mut server = if start == 0 {
+                    cluster.new_server_in(network, id).await?
+                } else {
+                    cluster.server_in(network, id).await?
+                };
+                server.node().run_until(lifetime).await?;
+                drop(server);
                 disk.open(&log, Access::Read)?
                     .read_to_end(&mut moved_log.lock())?;
                 anyhow::Ok(())
@@ -458,11 +478,12 @@ fn deploy(
     faults: &Faults,
 ) -> Arc<Mutex<Observer>> {
     let observer = Arc::new(Mutex::new(Observer::default()));
+    let may_be_absent = count < cluster.servers.len();
     for id in cluster.servers.keys().copied().take(count) {
         let cluster = cluster.clone();
         let observer = observer.clone();
         simulation.node(format!("server {id}"), move || {
-            server(cluster.clone(), id, observer.clone())
+            server(cluster.clone(), id, may_be_absent, observer.clone())
         });
     }
     simulation.faults(faults.varied(simulation.seed()));

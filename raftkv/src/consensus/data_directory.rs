@@ -100,6 +100,13 @@ impl DataDirectory {
             "--force-new-cluster needs a member's data, but {} has none: check the data directory, or remove the flag",
             directory.display()
         );
+
+        // Left in a unit file, the flag would let a wiped majority found a second cluster.
+        ensure!(
+            !settings.assumes_new || opened.raft_log.load().last() == 0,
+            "--new is for a member's first start, but {} has data: remove the flag",
+            directory.display()
+        );
         Ok(opened)
     }
 

@@ -105,7 +105,9 @@ fn strangers_do_not_halt_a_member_even_without_a_leader() {
         operator.handle(3).run(put("production")).await?;
         operator.stop(3).await;
         for member in 1..=2 {
-            operator.start(member + 3, placed(member, [4, 5, 3])).await;
+            let mut new = placed(member, [4, 5, 3]);
+            new.consensus.assumes_new = true;
+            operator.start(member + 3, new).await;
         }
         operator.handle(4).run(put("staging")).await?;
 
