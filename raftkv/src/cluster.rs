@@ -115,6 +115,7 @@ impl Server {
         let constants = Arc::new(constants);
         constants.check_production()?;
         check_timeouts(settings)?;
+        all.check_ports().await?;
         let mut data = DataDirectory::open(settings, &constants)?;
         let listener = listen(&settings.listen_peers, settings).await?;
         let listening = listener.local_addr()?;
@@ -413,13 +414,6 @@ impl Server {
 }
 
 async fn listen(address: &Address, settings: &ConsensusSettings) -> Result<Listener> {
-    let remedy = format!(
-        "set `secret_file` or [tls] in {}, or write `no_secret = true` there to admit anyone",
-        settings.source
-    );
-    let credentials = settings.peer_credentials();
-    credentials.check_address(address, &remedy).await?;
-
     address
         .listen()
         .await

@@ -22,7 +22,7 @@ pub struct Cluster {
     pub etcd: BTreeMap<i64, SocketAddr>,
     /// The shared secret that authenticates servers and clients, or `None` to disable authentication.
     pub secret: Option<Secret>,
-    /// `true` if servers may listen for peers beyond the loopback interface without a secret or TLS.
+    /// `true` if servers may listen for peers and clients beyond the loopback interface without a secret or TLS.
     pub no_secret: bool,
     /// This server's settings for mutual TLS with its peers, or `None` to disable TLS.
     pub tls: Option<Tls>,

@@ -39,7 +39,7 @@ pub struct ConsensusSettings {
     pub listen_clients: Option<Address>,
     /// The shared secret that authenticates servers and the clients of raftkv's own protocol.
     pub secret: Option<Secret>,
-    /// `true` if the server may listen for peers beyond the loopback interface without a secret or TLS.
+    /// `true` if the server may listen for peers and clients beyond the loopback interface without a secret or TLS.
     pub no_secret: bool,
     /// The settings for mutual TLS between servers.
     pub tls: Option<Tls>,

@@ -1,10 +1,60 @@
 //! The detection of addresses on which other machines can use a server without credentials.
 
+use anyhow::{Result, ensure};
 use mpcal_runtime::host::Address;
+use mpcal_runtime::resource::MailboxConfig;
 
 use super::Settings;
 
 impl Settings {
+    /// Fails if a port for peers or clients would be open to other machines, and the operator has not asked for that.
+    pub(crate) async fn check_ports(&self) -> Result<()> {
+        let consensus = &self.consensus;
+        let source = &consensus.source;
+        let remedy = format!(
+            "set `secret_file` or [tls] in {source}, or write `no_secret = true` there to admit anyone"
+        );
+        let credentials = consensus.peer_credentials();
+        credentials
+            .check_address(&consensus.listen_peers, &remedy)
+            .await?;
+
+        // TLS between the servers does not cover clients.
+        let no_credentials = MailboxConfig::default();
+        for address in self.unguarded_client_ports() {
+            let checked = no_credentials.check_address(address, "").await;
+            ensure!(
+                checked.is_ok(),
+                "without a secret, anyone who can reach {address} could read and change all data: set `secret_file` in \
+                 {source}, listen for clients on loopback, or write `no_secret = true` there if users or the network \
+                 protect the port"
+            );
+        }
+        Ok(())
+    }
+
+    /// Returns the client ports that have neither credentials nor the operator's waiver. A URL in etcd's flags is a
+    /// waiver. Users do not count, because a new or restored cluster may lack them.
+    fn unguarded_client_ports(&self) -> Vec<&Address> {
+        let consensus = &self.consensus;
+        let mut addresses = Vec::new();
+        if consensus.no_secret || consensus.secret.is_some() {
+            return addresses;
+        }
+
+        if !self.guards_clients(false) {
+            addresses.extend(&consensus.listen_clients);
+        }
+
+        let has_file = consensus.initial_cluster.iter().any(|it| it.id.is_some());
+        if has_file && !self.api.allow_anonymous {
+            let listeners = self.api.listeners.iter();
+            let open = listeners.filter(|port| !port.monitoring_only && !port.verifies_clients());
+            addresses.extend(open.map(|port| &port.address));
+        }
+        addresses
+    }
+
     /// Returns a warning for each address that is not a loopback address and has no authentication.
     /// `has_users` is `true` if etcd's authentication is enabled.
     #[must_use]

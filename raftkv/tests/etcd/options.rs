@@ -301,7 +301,7 @@ fn the_log_explains_a_peer_of_the_previous_release_and_the_lack_of_a_leader() {
 }
 
 #[test]
-fn a_public_peer_port_needs_credentials_or_a_waiver() {
+fn a_public_port_needs_credentials_or_a_waiver() {
     let start = |settings: anyhow::Result<Settings>| {
         let mut settings = settings.unwrap();
         settings.consensus.data = "data".into();
@@ -312,11 +312,22 @@ fn a_public_peer_port_needs_credentials_or_a_waiver() {
         run.outcome.map_err(|error| error.to_string())
     };
 
-    let public = server("10.0.0.1:1", "127.0.0.1:2", "");
-    let error = start(load(&public)).unwrap_err();
-    assert!(error.contains("write `no_secret = true`"), "{error}");
-    start(load(&format!("no_secret = true\n{public}"))).unwrap();
+    let files = [
+        (server("10.0.0.1:1", "127.0.0.1:2", ""), "pose as a peer"),
+        (server("127.0.0.1:1", "10.0.0.1:2", ""), "change all data"),
+        (
+            server("127.0.0.1:1", "127.0.0.1:2", "etcd = '10.0.0.1:3'"),
+            "change all data",
+        ),
+    ];
+    for (public, risk) in files {
+        let error = start(load(&public)).unwrap_err();
+        assert!(error.contains(risk), "{error}");
+        assert!(error.contains("write `no_secret = true`"), "{error}");
+        start(load(&format!("no_secret = true\n{public}"))).unwrap();
+    }
     start(flags("listen-peer-urls=http://10.0.0.1:2380")).unwrap();
+    start(flags("listen-client-urls=http://10.0.0.1:2379")).unwrap();
 }
 
 #[test]
