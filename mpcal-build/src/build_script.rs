@@ -212,8 +212,8 @@ impl Config {
     /// ```
     /// use mpcal_build::Config;
     ///
-    /// // The element type of `log` cannot be inferred.
-    /// let model = "--mpcal M { variables log = {}; process (p = 1) { a: skip; } }";
+    /// // The type of `log` would contain itself.
+    /// let model = "--mpcal M { variables log = {}; process (p = 1) { a: log := {log}; } }";
     /// assert!(Config::new().compile_text("M.tla", model, None).is_ok());
     /// assert!(Config::new().deny("untyped").compile_text("M.tla", model, None).is_err());
     /// ```

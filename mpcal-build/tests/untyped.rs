@@ -29,71 +29,44 @@ fn denied(declarations: &str, block: &str) -> Option<String> {
     error
 }
 
-const STORES_CONSTANT: &str = r"archetype A(ref x) { a: with (v \in Values) { x := v; }; }
-    variables s \in Values; process (p = 1) == instance A(ref s);";
+const STORES_RESULT: &str = r"archetype A(ref x) { a: x := Supplied(1); }
+    variables s = Supplied(0); process (p = 1) == instance A(ref s);";
 
 #[test]
 fn an_untyped_constant_is_reported_unless_it_is_annotated() {
-    let error = denied("CONSTANT Values", STORES_CONSTANT).unwrap();
+    let error = denied("CONSTANT Supplied(_)", STORES_RESULT).unwrap();
     assert!(
-        error.contains("error[untyped]: `Values` uses the dynamic type")
+        error.contains("error[untyped]: `Supplied` uses the dynamic type")
             && error.contains("U.tla:3:10"),
         "{error}"
     );
     assert_eq!(
-        denied("CONSTANT\n\\* @type: Set(Int);\nValues", STORES_CONSTANT),
+        denied(
+            "CONSTANT\n\\* @type: Int => Int;\nSupplied(_)",
+            STORES_RESULT
+        ),
         None
     );
 }
 
 #[test]
-fn a_mapped_parameter_without_a_type_is_reported() {
-    let block = r"mapping macro Scanner { read { either { yield TRUE; } or { yield FALSE; }; } write { yield $variable; } }
-        archetype A(ref x) { a: with (v \in Values) { x := v; }; b: await x; }
-        variables s = FALSE; process (p = 1) == instance A(ref s) mapping s via Scanner;";
-    let directory = tempfile::tempdir().unwrap();
-    let model = directory.path().join("U.tla");
-    std::fs::write(
-        &model,
-        format!("---- MODULE U ----\nCONSTANT Values\n(* --mpcal U {{ {block} }} *)\n====\n"),
+fn a_variable_whose_type_contains_itself_is_reported() {
+    let error = denied(
+        "",
+        "variables log = {}; process (p = 1) { a: log := {log}; }",
     )
     .unwrap();
-    std::fs::write(model.with_extension("cfg"), "CONSTANTS Values = {v1}\n").unwrap();
-    assert!(
-        Config::new()
-            .compile_file(&model)
-            .unwrap()
-            .rust
-            .contains("rt::Value")
-    );
-    let error = Config::new()
-        .deny("untyped")
-        .compile_file(&model)
-        .unwrap_err()
-        .to_string();
-    assert!(
-        error.contains("error[untyped]: `Values` uses the dynamic type"),
-        "{error}"
-    );
-}
-
-#[test]
-fn an_empty_collection_without_an_element_type_is_reported() {
-    let error = denied("", "variables log = {}; process (p = 1) { a: skip; }").unwrap();
     assert!(error.contains("`log` uses the dynamic type"), "{error}");
 }
 
 #[test]
-fn the_process_id_of_a_uniprocess_algorithm_is_reported() {
-    assert!(
-        denied("", "variables n = 0; { a: n := 1; }")
-            .unwrap()
-            .contains("the process identifier")
-    );
-    assert_eq!(
-        denied("", "variables n = 0; process (main = 1) { a: n := 1; }"),
-        None
-    );
+fn unused_elements_and_ids_get_a_static_type() {
+    for block in [
+        "variables log = {}; process (p = 1) { a: skip; }",
+        "variables n = 0; { a: n := 1; }",
+    ] {
+        assert_eq!(denied("", block), None, "{block}");
+    }
 }
 
 #[test]

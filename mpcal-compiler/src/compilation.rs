@@ -713,11 +713,7 @@ impl Compilation {
                 &self.rust_attributes,
                 out,
             )?;
-            let is_reported = self
-                .typed
-                .get()
-                .is_some_and(|a| a.diagnostics.iter().any(|d| d.code == "untyped"));
-            if !is_reported && !out.iter().any(|d| d.code == "untyped") {
+            if !out.iter().any(|d| d.code == "untyped") {
                 let block = self.files()?.0.block.name.span;
                 crate::back::rust::find_dynamic_value(&rust.source, typed, block)
                     .into_iter()

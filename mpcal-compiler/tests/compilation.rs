@@ -112,10 +112,7 @@ fn many_calls_share_the_fallback_for_a_recursive_type() {
     let messages = Vec::from_iter(model.diagnostics().into_iter().map(|d| d.message));
     assert_eq!(
         messages,
-        [
-            "`k` has no single type",
-            "the parameter `k` has no single type"
-        ]
+        ["this block uses the dynamic type `Value` in Rust"]
     );
 }
 

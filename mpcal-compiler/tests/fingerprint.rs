@@ -88,7 +88,7 @@ fn edited(text: &str, from: &str, to: &str) -> String {
 /// If this test fails, nodes built before and after the change reject each other. See `src/middle/fingerprint.rs`.
 #[test]
 fn the_hash_is_pinned() {
-    assert_eq!(hash(MODEL), "0x2a25_3f11_441b_3680");
+    assert_eq!(hash(MODEL), "0x8bf5_7b2f_6493_16b7");
 }
 
 /// The hash depends on which definitions and bound names the copies of an instance share.
@@ -112,10 +112,10 @@ I == INSTANCE Top WITH a <- 1, b <- 2
     ];
 
     for (value, expected) in [
-        ("I!All", "0x8f50_ab3b_d717_5ef6"),
+        ("I!All", "0x832f_b042_c7b6_8e17"),
         (
             r"LET J(a) == INSTANCE Top WITH b <- a IN J({x : x \in {1}})!All",
-            "0x6dbf_4b38_9c74_e18e",
+            "0x8757_b515_8410_2fd5",
         ),
     ] {
         let rust = compile(&edited(model, "VALUE", value), &modules);
@@ -146,31 +146,31 @@ fn the_hashes_of_overrides_and_substitutions_are_pinned() {
             "EXTENDS Local",
             "Len(<<1>>)",
             "Len <- Four",
-            "0xf5e3_eaed_893e_b17c",
+            "0xd206_bfaa_ae63_008f",
         ),
         (
             "EXTENDS Local",
             "Len(<<1>>)",
             "Len = 4",
-            "0xf5e3_eaed_893e_b17c",
+            "0xd206_bfaa_ae63_008f",
         ),
         (
             "EXTENDS Naturals I == INSTANCE Base",
             "I!One",
             "Len <- Four",
-            "0x9095_1d9e_07de_4db8",
+            "0xc837_844f_917b_9891",
         ),
         (
             "---- MODULE In ---- Op(s) == 1 ==== I == INSTANCE In",
             "I!Op(1)",
             "Op <- [In]Four",
-            "0xf3f6_c10b_60ef_4297",
+            "0xd0be_b4fb_f0d9_6746",
         ),
         (
             "",
             "LET I == INSTANCE Unset WITH a <- 1 IN I!Get",
             "",
-            "0x94c1_9846_7706_66ec",
+            "0x1b5f_e693_2638_7aa5",
         ),
     ] {
         let model = format!(

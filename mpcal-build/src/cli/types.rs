@@ -11,7 +11,7 @@ use crate::Config;
 /// Print the types that the compiler infers for each model, and the cost of each label.
 ///
 /// Types are written in Apalache's notation. `Value` is the dynamic type, which is used where no single static type
-/// fits; a warning then shows where. A cost is in the sizes of the variables, without logarithmic
+/// fits; `check` shows where. A cost is in the sizes of the variables, without logarithmic
 /// factors. Below it stand the indexes that the label searches, and what it writes to the disk.
 #[derive(clap::Args)]
 #[command(after_help = "\

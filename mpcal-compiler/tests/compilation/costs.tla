@@ -47,10 +47,10 @@ Drain(left) == IF BagCardinality(left) = 0 THEN 0 ELSE 1 + Drain(left (-) SetToB
   }
 
   archetype Writer(ref shared)
-  variables k = 1; n = 0; b = FALSE; s = {}; q = <<>>; pairs = {}; text = ""; bag = EmptyBag;
+  variables k = 1; n = 0; b = FALSE; s = {}; q = <<>>; pairs = {}; text = ""; bag = EmptyBag; spare = <<>>;
             box = [items |-> {}]; copy = [items |-> {}]; undo = <<>>; held = Nil; rows = <<>>; table = [x \in {1} |-> 0];
   {
-    grow: s := s \cup {k}; q := Append(q, k); pairs := pairs \cup {<<k, k>>}; shared := s;
+    grow: s := s \cup {k}; q := Append(q, k); spare := Append(spare, k); pairs := pairs \cup {<<k, k>>}; shared := s;
           box.items := s; copy := box; bag := bag (+) SetToBag({k}); call Search(s);
 
     copied: b := \E x, y \in copy.items : x * y = 6; \* O(|copy.items|^2) !
@@ -60,7 +60,7 @@ Drain(left) == IF BagCardinality(left) = 0 THEN 0 ELSE 1 + Drain(left (-) SetToB
     negative: b := \E x \in -k..0 : x * x = 9; \* O(|k|)
     triples: n := Cardinality({f \in [1..3 -> s] : f[1] * f[2] = f[3]}); \* O(|s|^3) !
     wide: b := \E x \in s : x > k /\ \E e \in pairs : e[2] = x; \* O(|pairs| * matches(s)) !
-    branch: n := (IF b THEN table ELSE q)[k]; \* O(1)
+    branch: n := (IF b THEN table ELSE spare)[k]; \* O(1)
     vacant: n := Cardinality((s \X s) \ pairs); \* O(|s| * matches)
     listed: n := Cardinality({e \in pairs : e[1] \in {k, 2}}); \* O(matches)
     factor: b := \E r \in [from : s, to : s] : r.from = k /\ r.to * r.to = k; \* O(|s|)
@@ -84,7 +84,7 @@ Drain(left) == IF BagCardinality(left) = 0 THEN 0 ELSE 1 + Drain(left (-) SetToB
 
     vary: held := IF b THEN ToString(k) ELSE s;
     wrapped: held := held \cup {k}; \* O(1)
-    linked: undo := [item |-> k, rest |-> undo]; \* O(|undo| * |undo[_]| + |undo.rest|) !
+    linked: undo := [item |-> k, rest |-> undo]; \* O(|undo| + |undo.rest|) !
     chained: undo := FoldLeft(LAMBDA rest, x : [item |-> x, rest |-> rest], <<>>, q); \* O(|q|) !
 
     memoized: n := fib[k]; \* O(|k|)

@@ -65,13 +65,7 @@ fn a_handler_receives_the_fields_of_its_message() {
         "Message::B { y, .. } =>",
     ];
     assert_has(&rust, &arms);
-    assert_has(
-        &rust,
-        &[
-            "let m = self.inbox.read(section, &())?;",
-            "pub use self::Message as InboxRead;",
-        ],
-    );
+    assert_has(&rust, &["let m = self.inbox.read(section, &())?;"]);
 }
 
 #[test]

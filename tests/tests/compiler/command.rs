@@ -754,7 +754,7 @@ fn a_guard_narrows_an_optional_type() {
         "Node.log Seq(Int)",
         "Node.leader $IntOrNone",
         "Node.votedFor $IntOrNone",
-        "marks Int -> Int",
+        "marks Seq(Int)",
         "last Int",
         "$IntOrNone = Int | None",
     ] {
@@ -814,8 +814,8 @@ fn values_of_several_types_widen_to_a_union() {
         "newest $IntOrStr",
         "table Int -> $IntOrStr",
         "log Seq($IntOrStr)",
-        "t Value",
-        "held Set(Value)",
+        "t Set(Value)",
+        "held Set(Set(Value))",
         "$IntOrStr = Int | Str",
     ] {
         assert!(
@@ -828,17 +828,13 @@ fn values_of_several_types_widen_to_a_union() {
 #[test]
 fn a_warning_can_be_denied() {
     let fixture = mpcal_tests::fixtures("errors");
-    let output = mpcal(&fixture, &["types", "untyped-field.tla"]);
-    output.assert_success();
-    let output = mpcal(
-        &fixture,
-        &["types", "--deny", "untyped", "untyped-field.tla"],
-    );
+    mpcal(&fixture, &["check", "untyped.tla"]).assert_success();
+
+    let output = mpcal(&fixture, &["check", "--deny", "untyped", "untyped.tla"]);
     output.assert_exit(1, "");
-    assert!(
-        text(&output).contains("error[untyped]: the field `content` of `note` has no single type")
-    );
-    let output = mpcal(&fixture, &["types", "--deny", "typo", "untyped-field.tla"]);
+    assert!(text(&output).contains("error[untyped]: `t` uses the dynamic type"));
+
+    let output = mpcal(&fixture, &["check", "--deny", "typo", "untyped.tla"]);
     output.assert_exit(2, "");
 }
 

@@ -29,8 +29,8 @@ fn run(fixture: &Fixture) -> (Vec<(String, u64)>, String) {
             .arg(path.file_name().unwrap_or_default())
             .run_in(path.parent().unwrap_or(path))
     };
-    // Fixtures are named after diagnostic codes, which are not valid module names.
-    let is_relevant = |code: &str| code != "module-name" || name == "module-name";
+    // Fixtures are named after diagnostic codes, which are not valid module names. A faulty expression often has no type.
+    let is_relevant = |code: &str| !["module-name", "untyped"].contains(&code) || name == code;
     let json = mpcal(&["--message-format", "json"]);
     let found = String::from_utf8_lossy(&json.stderr)
         .lines()

@@ -12,7 +12,7 @@ use super::code::Code;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::ir::resolved::{ConstantId, Expr, Initial, Model, VariableId};
+use crate::ir::resolved::{ConstantId, Expr, Model, VariableId};
 use crate::ir::types::Type;
 use crate::middle::infer::{TypedModel, Types};
 use crate::middle::plan::terms::children;
@@ -97,49 +97,17 @@ pub(super) fn warn(
 
 /// Returns an `untyped` diagnostic if the generated module `rust` uses the dynamic type `Value`.
 ///
-/// The diagnostic points at a declaration or expression that needs `Value`, or at the whole algorithm `block` if none
-/// is found.
+/// This is for the uses that [`warn`] does not find. The diagnostic points at an expression that needs `Value`, or at the
+/// whole algorithm `block` if none is found.
 pub(crate) fn find_dynamic_value(
     rust: &str,
-    TypedModel {
-        model,
-        normal,
-        types,
-    }: &TypedModel,
+    TypedModel { normal, types, .. }: &TypedModel,
     block: Span,
 ) -> Option<Diagnostic> {
     if !rust.parse().is_ok_and(uses_value) {
         return None;
     }
     let is_dynamic = |t: &Type| t.has_value(&types.records);
-    let constants = model
-        .constants
-        .iter()
-        .zip(&types.constants)
-        .enumerate()
-        .filter(|(n, (constant, t))| {
-            constant.arity == 0
-                && is_dynamic(t)
-                && model.constant_tag(ConstantId(*n as u32)).is_none()
-        });
-    let constants = constants.map(|(_, (constant, _))| (constant.span, constant.name));
-    if let Some((span, name)) = constants.chain(dynamic_variables(model, types)).next() {
-        return Some(
-            warning(span, &format!("`{name}`"))
-                .because("its uses do not determine a type")
-                .help("annotate the type above the declaration, e.g. `\\* @type: Set(Int);`"),
-        );
-    }
-    if let Some(process) = model.processes.iter().find(|process| {
-        matches!(process.selves, Initial::None)
-            && is_dynamic(&types.selves[process.archetype.index()])
-    }) {
-        return Some(
-            warning(process.span, "the process identifier")
-                .because("an algorithm without processes has no identifier to infer the type from")
-                .help("put the body into a process: `process (main = 1) { … }`"),
-        );
-    }
     let mut expression = None;
     let mut visit = |e: &Expr| {
         e.any(&mut |e| {
