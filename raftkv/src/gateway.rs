@@ -198,6 +198,9 @@ impl ClientConnection {
                 passed.map_err(|reason| io::Error::other(reason.into_owned()))?;
             }
             self.service.access.check(has_secret)?;
+            if matches!(request, ClientRequest::Request(_) | ClientRequest::Watch(_)) {
+                self.service.access.check_integrity()?;
+            }
 
             match request {
                 ClientRequest::Request(request)

@@ -89,6 +89,17 @@ impl GatewayAccess {
         is_blocked
     }
 
+    /// Fails if the `CORRUPT` alarm has put this server's store in doubt, so that the client moves to another server.
+    pub(crate) fn check_integrity(&self) -> io::Result<()> {
+        let Handle { id, machine, .. } = &self.handle;
+        if machine.inspect(|machine| state::may_have_diverged(&machine.store, *id)) {
+            return Err(io::Error::other(
+                "this member's keys may differ from those of the others: see `etcdctl alarm list`",
+            ));
+        }
+        Ok(())
+    }
+
     /// Fails if a client that has completed the handshake must not be served. `has_secret` is `true` if it has proved
     /// that it knows a secret.
     pub(crate) fn check(&self, has_secret: bool) -> io::Result<()> {

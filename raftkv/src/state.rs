@@ -4,10 +4,12 @@ mod past;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeSet;
 use std::future::Future;
 use std::sync::Arc;
 
 use mpcal_runtime::resource::Shared;
+use mpcal_runtime::value::Str;
 
 pub(crate) use self::past::{PastIndex, View};
 use crate::raft::{Action, Blob, Change, Command, Delta, Machine, Store};
@@ -109,6 +111,27 @@ pub(crate) fn revision(store: &Store) -> i64 {
 /// Returns the size of the keys, the values and the history of `store`, in bytes. The quota limits this size.
 pub(crate) fn size(store: &Store) -> i64 {
     store.live + store.past
+}
+
+/// The member id in an alarm that cannot be attributed to a member.
+pub(crate) const WHOLE_CLUSTER: u64 = 0;
+
+/// Returns the ids of the members that have the alarm whose entry of `meta` is `entry`.
+pub(crate) fn alarmed_members(store: &Store, entry: &Str) -> BTreeSet<u64> {
+    let ids = store.meta.get(entry).map_or(&[][..], |meta| &meta.value);
+    let (ids, _) = ids.as_chunks();
+    ids.iter().copied().map(u64::from_be_bytes).collect()
+}
+
+/// Returns `true` if the `CORRUPT` alarm of `store` names `member`.
+pub(crate) fn has_diverged(store: &Store, member: i64) -> bool {
+    alarmed_members(store, &CORRUPT_ALARM).contains(&member.unsigned_abs())
+}
+
+/// Returns `true` if the `CORRUPT` alarm of `store` names `member`, or names no member in particular.
+pub(crate) fn may_have_diverged(store: &Store, member: i64) -> bool {
+    let named = alarmed_members(store, &CORRUPT_ALARM);
+    named.contains(&member.unsigned_abs()) || named.contains(&WHOLE_CLUSTER)
 }
 
 /// Returns `true` if `store` has the `CORRUPT` alarm, and `command` may change keys, leases or the history. Users and

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{EtcdService, hash};
 use crate::handle::Handle;
-use crate::state;
+use crate::state::{self, WHOLE_CLUSTER};
 use crate::store::CORRUPT_ALARM;
 
 /// The time that a member gets to answer, if the store is small.
@@ -21,8 +21,6 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 const BYTES_PER_SECOND: u64 = 16 << 20;
 /// The delay between two attempts to raise an alarm.
 const RETRY_DELAY: Duration = Duration::from_millis(500);
-/// The member id in an alarm that cannot be attributed to a member.
-const WHOLE_CLUSTER: u64 = 0;
 
 /// A member's keys at one revision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,9 +1,8 @@
 //! The maintenance of the store: alarms, defragmentation and hashes.
 //!
 //! Each alarm is an entry of the store's `meta` map, which lists the members that have it. The state machine refuses
-//! puts and grants under `NOSPACE`. Under `CORRUPT`, each server refuses its own clients' writes.
-
-use std::collections::BTreeSet;
+//! puts and grants under `NOSPACE`. Under `CORRUPT`, each server refuses its own clients' writes, and a server
+//! that may have diverged also their reads.
 
 use mpcal_runtime::value::Str;
 use tonic::Status;
@@ -15,7 +14,7 @@ use super::api::{
 };
 use super::{EtcdService, hash, kv};
 use crate::raft::{Action, Failure, NO_SPACE_ALARM, Outcome, Store};
-use crate::state;
+use crate::state::{self, alarmed_members};
 use crate::store::{CORRUPT_ALARM, blob};
 
 impl EtcdService {
@@ -158,12 +157,6 @@ impl EtcdService {
             compact_revision,
         })
     }
-}
-
-fn alarmed_members(store: &Store, entry: &Str) -> BTreeSet<u64> {
-    let ids = store.meta.get(entry).map_or(&[][..], |meta| &meta.value);
-    let (ids, _) = ids.as_chunks();
-    ids.iter().copied().map(u64::from_be_bytes).collect()
 }
 
 /// Returns the entry of `meta` for a kind of alarm.

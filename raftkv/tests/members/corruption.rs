@@ -39,6 +39,11 @@ fn a_member_with_other_keys_is_named_in_an_alarm_even_if_it_leads() {
         let refusal = request(1, "POST /v3/kv/put", KEY).await?;
         assert!(refusal.contains("etcdserver: corrupt cluster"), "{refusal}");
         post(1, "kv/range", KEY).await?;
+        for route in ["kv/range", "kv/txn", "maintenance/snapshot"] {
+            let body = if route == "kv/range" { KEY } else { "{}" };
+            let refusal = request(3, &format!("POST /v3/{route}"), body).await?;
+            assert!(refusal.contains("etcdserver: corrupt cluster"), "{refusal}");
+        }
 
         operator.handle(1).remove_member(corrupt).await?;
         let disarm =

@@ -1,4 +1,5 @@
-//! The rules for every call, in any encoding: authorization, `require-leader`, and the restrictions of a learner.
+//! The rules for every call, in any encoding: authorization, `require-leader`, and the restrictions of a learner and of a
+//! diverged member.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -25,7 +26,8 @@ use crate::etcd::api::LeaseKeepAliveRequest;
 use crate::etcd::api::lease_server::Lease;
 use crate::etcd::api::watch_server::Watch;
 use crate::etcd::auth::{Caller, Need};
-use crate::etcd::error::{NO_LEADER, NOT_FOR_LEARNER};
+use crate::etcd::error::{CORRUPT, NO_LEADER, NOT_FOR_LEARNER};
+use crate::state;
 
 /// The number of election timeouts without a leader after which streams that require a leader end, as in etcd.
 const LEADERLESS_ELECTIONS: u32 = 3;
@@ -103,7 +105,17 @@ impl<'c> Call<'c> {
         let mut record = port.calls.start(method);
         let output = self.start(input).await;
         record.set_code(output.as_ref().err().map_or(Code::Ok, Status::code));
-        Ok(match output? {
+
+        // A watch that is already open must not go on either.
+        let output = match output? {
+            Output::Stream(responses) if reads_keys(method) => {
+                let service = port.service.clone();
+                let checked = move |response| check_integrity(&service, method).and(response);
+                Output::Stream(Box::pin(responses.map(checked)))
+            }
+            output @ (Output::One(_) | Output::Stream(_)) => output,
+        };
+        Ok(match output {
             Output::Stream(responses) if requires_leader => {
                 Output::Stream(until(responses, leader_is_lost(port.service.clone())))
             }
@@ -128,6 +140,8 @@ impl<'c> Call<'c> {
             };
             return Err(Status::new(code, reason));
         }
+
+        check_integrity(service, self.method)?;
 
         let is_learner = service.handle.is_learner();
         match (&self.method.handler, input) {
@@ -165,6 +179,41 @@ impl<'c> Call<'c> {
             ),
         }
     }
+}
+
+/// Returns `true` if `method` can answer with keys or leases from this server's store without writing.
+fn reads_keys(method: &Method) -> bool {
+    matches!(
+        method.name,
+        "etcdserverpb.KV/Range"
+            | "etcdserverpb.KV/Txn"
+            | "etcdserverpb.Watch/Watch"
+            | "etcdserverpb.Lease/LeaseTimeToLive"
+            | "etcdserverpb.Lease/LeaseLeases"
+            | "v3electionpb.Election/Leader"
+            | "v3electionpb.Election/Observe"
+    )
+}
+
+/// Fails if `method` would answer from a store that the `CORRUPT` alarm has put in doubt.
+fn check_integrity(service: &EtcdService, method: &Method) -> Result<(), Status> {
+    let id = service.handle.id;
+
+    // If no majority agrees, a backup of some member is the way out.
+    let is_refused = if method.name == "etcdserverpb.Maintenance/Snapshot" {
+        service
+            .state
+            .inspect(|store| state::has_diverged(store, id))
+    } else {
+        reads_keys(method)
+            && service
+                .state
+                .inspect(|store| state::may_have_diverged(store, id))
+    };
+    if is_refused {
+        return Err(CORRUPT.into());
+    }
+    Ok(())
 }
 
 /// Handles `Watch.Watch`.
