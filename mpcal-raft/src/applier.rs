@@ -273,6 +273,7 @@ impl Core {
             applied: *index,
             receipt: receipt.cloned().unwrap_or_default(),
             membership: ledger.membership.clone(),
+            key_numbers: ledger.key_numbers(),
             report: audit.report(),
             divergence: self.divergence.clone(),
         });

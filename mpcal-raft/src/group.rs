@@ -7,6 +7,7 @@ mod snapshotting;
 use std::collections::BTreeSet;
 use std::future::Future;
 use std::io::{self, Write};
+use std::ops::Range;
 use std::sync::Arc;
 
 use mpcal_runtime::host;
@@ -38,6 +39,8 @@ pub(crate) struct Progress {
     /// The result of this node's last proposal.
     pub receipt: Arc<Receipt>,
     pub membership: Arc<Membership>,
+    /// The numbers of the idempotency keys that the group remembers.
+    pub key_numbers: Range<u64>,
     pub report: Report,
     pub divergence: Option<Arc<str>>,
 }

@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+pub(crate) use self::keys::MIN_KEYS;
 use crate::audit::Report;
 use crate::codec::{Encoded, EncodedOutput, Encoding};
 use crate::model::Configuration;
@@ -45,6 +46,8 @@ pub(crate) enum Notice {
     CancelDemotion { id: u64 },
     /// From this entry on, an idempotency [key](keys) outlasts its output, and belongs to one command.
     KeepKeys,
+    /// The idempotency keys whose numbers are below `before` are old enough to be forgotten.
+    ExpireKeys { before: u64 },
 }
 
 /// The result of a node's last proposal. A snapshot includes it, because the origin may never apply the entry itself.
@@ -130,6 +133,7 @@ impl Membership {
                 }
             }
             Notice::KeepKeys => self.keeps_keys = true,
+            Notice::ExpireKeys { .. } => {}
         }
     }
 
@@ -251,9 +255,16 @@ pub(crate) struct Ledger {
     /// output. Release 0.1.5 refuses this field, so an empty map is omitted.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     digests: BTreeMap<u128, Option<u64>>,
+    /// The number of keys that [`Notice::ExpireKeys`] has removed. Release 0.1.5 refuses this field, so 0 is omitted.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    expired_count: u64,
     /// The stored form of the membership's disputes and versions.
     #[serde(default, rename = "disputes")]
     records: BTreeSet<Record>,
+}
+
+fn is_zero(count: &u64) -> bool {
+    *count == 0
 }
 
 impl Serialize for Ledger {
@@ -291,6 +302,12 @@ impl Ledger {
         let has_news = !proposal.disputed.is_empty() || !proposal.notices.is_empty();
         if !has_news && self.membership.versions.knows(origin, announcement) {
             return;
+        }
+
+        for notice in &proposal.notices {
+            if let Notice::ExpireKeys { before } = *notice {
+                self.expire_keys(before);
+            }
         }
 
         let membership = Arc::make_mut(&mut self.membership);

@@ -14,6 +14,7 @@ mod digest;
 mod disk_state_machine;
 mod error;
 mod group;
+mod key_expiry;
 mod ledger;
 mod measure;
 mod model;

@@ -20,6 +20,7 @@ use crate::admission::{Call, CommandQueue};
 use crate::codec::{self, EncodedOutput};
 use crate::error::{Error, Result};
 use crate::group::{Group, Progress};
+use crate::key_expiry;
 use crate::ledger::{KeyedCommand, Proposal};
 use crate::model::{Command, NOBODY, Payload, Request};
 use crate::storage::random_id;
@@ -85,6 +86,7 @@ impl Requests {
 
     /// Replicates `command`, and returns its output.
     pub(crate) async fn propose(&self, command: KeyedCommand) -> Result<EncodedOutput> {
+        let has_no_room = command.0.is_some() && key_expiry::is_full(&self.group);
         let (reply, output) = oneshot::channel();
         let call = Call {
             command,
@@ -92,7 +94,11 @@ impl Requests {
             started: host::now(),
         };
 
-        let admission = self.commands.lock().push(call);
+        let admission = if has_no_room {
+            Err(Error::Overloaded)
+        } else {
+            self.commands.lock().push(call)
+        };
         if let Err(refusal) = admission {
             host::sleep(REFUSAL_DELAY.min(self.group.settings.request_timeout / 4)).await;
             return Err(refusal);

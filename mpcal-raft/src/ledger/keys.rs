@@ -1,16 +1,19 @@
 //! The idempotency keys that a group remembers, each with the digest of its command and, while it fits, its output.
 //!
-//! Up to release 0.1.5, a key was forgotten together with its output, and matched any command. All replicas must skip
+//! Keys are numbered in the order of the log, and are forgotten only at a [notice](crate::key_expiry) that they are old.
+//!
+//! Up to release 0.1.5, a key was forgotten by count or with its output, and matched any command. All replicas must skip
 //! the same commands, so a log has that meaning up to its first [`Notice::KeepKeys`](super::Notice::KeepKeys). Those
 //! releases stop at the notice, and refuse a later snapshot, because they can decode neither.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use super::Ledger;
 use crate::codec::{self, EncodedOutput};
 
-/// The number of idempotency keys that a group remembers. All members must agree on it.
-const MAX_KEYS: usize = 100_000;
+/// The number of idempotency keys that a group remembers whatever their age. All members must agree on it.
+pub(crate) const MIN_KEYS: usize = 100_000;
 /// The size of the remembered outputs, beyond which the oldest are discarded. All members must agree on it.
 const MAX_OUTPUT_BYTES: usize = 64 << 20;
 
@@ -50,7 +53,13 @@ impl Ledger {
             Arc::make_mut(&mut self.membership).keeps_keys = true;
         }
 
-        if self.keys.len() >= MAX_KEYS {
+        // A store that is ahead of the log may have reused a key, after a notice that this ledger has not seen.
+        if self.outputs.contains_key(&key) || self.digests.contains_key(&key) {
+            self.keys.retain(|other| *other != key);
+            self.remove_output(key);
+        }
+
+        if !self.membership.keeps_keys && self.keys.len() >= MIN_KEYS {
             self.forget_oldest_key();
         }
         self.output_bytes += output.len();
@@ -66,6 +75,19 @@ impl Ledger {
         self.outputs.insert(key, Arc::new(output));
         if digest.is_some() {
             self.digests.insert(key, digest);
+        }
+    }
+
+    /// Returns the numbers of the remembered keys.
+    pub(crate) fn key_numbers(&self) -> Range<u64> {
+        self.expired_count..self.expired_count + self.keys.len() as u64
+    }
+
+    /// Forgets the keys whose numbers are below `before`, apart from the last [`MIN_KEYS`].
+    pub(super) fn expire_keys(&mut self, before: u64) {
+        while self.keys.len() > MIN_KEYS && self.expired_count < before {
+            self.forget_oldest_key();
+            self.expired_count += 1;
         }
     }
 
@@ -129,9 +151,9 @@ mod tests {
     }
 
     #[test]
-    fn only_the_number_of_keys_ends_a_key() {
+    fn a_key_ends_only_when_it_is_old_and_not_among_the_last() {
         let mut ledger = Ledger::default();
-        for key in 0..=MAX_KEYS as u128 {
+        for key in 0..=MIN_KEYS as u128 {
             let output = if key < 3 {
                 large_output()
             } else {
@@ -140,11 +162,19 @@ mod tests {
             ledger.remember(key, Some(7), output);
         }
 
+        ledger.expire_keys(0);
+        assert_eq!(
+            ledger.response_to(0, Some(7)),
+            Some(EncodedOutput::discarded())
+        );
+
+        ledger.expire_keys(5);
+        assert_eq!(ledger.key_numbers().start, 1);
         assert_eq!(ledger.response_to(0, Some(7)), None);
         assert_eq!(
             ledger.response_to(1, Some(7)),
             Some(EncodedOutput::discarded())
         );
-        assert_eq!(ledger.digests.len(), MAX_KEYS);
+        assert_eq!(ledger.digests.len(), MIN_KEYS);
     }
 }

@@ -60,8 +60,9 @@ impl<S: Replicated> Replica<S> {
     /// Replicates `command` like [`propose`](Self::propose), unless a command with the idempotency key `key` has been
     /// applied. In that case, returns the earlier output. It is therefore safe to retry, also on another member.
     ///
-    /// Use a unique key for each operation, such as a UUID. The group remembers its last 100,000 keys, and the
-    /// newest 64 MiB of their outputs. A retry after 100,000 other keys takes effect again.
+    /// Use a unique key for each operation, such as a UUID. The group remembers each key for at least a minute,
+    /// and for as long as it is among the last 100,000. A later retry takes effect again. The group keeps the newest
+    /// 64 MiB of outputs, and refuses calls with [`Error::Overloaded`] while it remembers a million keys.
     ///
     /// # Errors
     /// Fails like `propose`. Also fails, without effect, with [`Error::OutputDiscarded`] if the earlier output is gone,

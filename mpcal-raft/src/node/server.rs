@@ -33,7 +33,7 @@ use crate::resources::compaction::{FileGate, Marker};
 use crate::resources::inbox::{self, InboxSender};
 use crate::resources::{Answers, NoLease, ScreenedOutbox, Submissions};
 use crate::transport::Route;
-use crate::{storage, transfer};
+use crate::{key_expiry, storage, transfer};
 
 /// The capacity of a group's queues, other than its inbox.
 const MAX_QUEUED: usize = 64;
@@ -172,6 +172,7 @@ impl RunningNode {
             async move { driver.run().await.map_err(Error::failed) },
         );
         self.spawn(group, batching);
+        self.spawn(group, key_expiry::run(group.clone()));
         self.spawn(group, explain_halt(group.clone(), fates));
         self.spawn(group, report_leaders(group.clone()));
         self.spawn(group, async move {

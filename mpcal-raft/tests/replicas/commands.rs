@@ -4,6 +4,7 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use mpcal_raft::{Config, Error, Replica, Secret, StateMachine};
+use mpcal_runtime::host;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::task::JoinSet;
@@ -85,6 +86,30 @@ async fn a_key_outlasts_its_output_and_belongs_to_one_command() {
         stop([replica]).await;
         replica = start().await.unwrap();
     }
+}
+
+#[test]
+fn a_key_lasts_for_a_minute_however_many_follow() {
+    crate::machine::simulate(|| async {
+        let replica = Replica::<Exports>::start(Config::single("data")).await?;
+        replica.propose_once(0, 0).await?;
+
+        let mut callers = JoinSet::new();
+        for caller in 0..1000 {
+            let replica = replica.clone();
+            callers.spawn(host::task(async move {
+                for key in 100 * caller + 1..=100 * (caller + 1) {
+                    replica.propose_once(key, 0).await.unwrap();
+                }
+            }));
+        }
+        callers.join_all().await;
+
+        assert_eq!(replica.propose_once(0, 1).await, Err(Error::KeyReused));
+        host::sleep(Duration::from_secs(80)).await;
+        assert_eq!(replica.propose_once(1, 1).await, Err(Error::KeyReused));
+        replica.propose_once(0, 1).await.map(drop)
+    });
 }
 
 /// The number of ids that all commands have named.
