@@ -54,9 +54,15 @@ fn an_excluded_state_hides_no_allowed_state() {
             1,
             "Short is violated",
         ),
-        ("SYMMETRY Swaps CONSTRAINT IsSecond", 0, " 6 distinct"),
         ("SYMMETRY Swaps VIEW Visible", 0, " 3 distinct"),
     ]);
+
+    // This constraint breaks the symmetry, which only TLC's mode keeps.
+    let entries = "CONSTANTS a = a b = b SYMMETRY Swaps CONSTRAINT IsSecond";
+    let plain = specification(&format!("{PLAIN}{DEFINITIONS}"), entries);
+    plain.expect("as-tlc M", 0, " 6 distinct");
+    plain.expect("verify --threads 1 M.tla", 0, " 6 distinct");
+    plain.expect("verify --processes 2 M.tla", 1, "error[false-symmetry]");
 }
 
 #[test]

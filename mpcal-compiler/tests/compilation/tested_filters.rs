@@ -222,37 +222,36 @@ fn a_test_that_the_types_decide_cannot_fail() {
     }
 }
 
-/// The expected results are those of 0.1.4.
 #[test]
-fn an_operand_with_an_effect_keeps_the_unoptimized_signature() {
+fn an_operand_with_an_effect_does_not_make_a_test_fallible() {
     let options = Options {
         unoptimized: true,
         configuration: Some(Source::new("m.cfg", "CONSTANT Nil = Nil")),
         ..Options::default()
     };
-    for (test, result) in [
-        (r"<<Print(0, n), 2>> \in {<<Nil, 2>>, <<1, 2>>}", "bool"),
-        (r"{Print(0, n)} \in {{Nil}, {1}}", "bool"),
-        (
-            r"<<Print(0, n), 2>> \in {<<Nil>>, <<1, 2>>}",
-            "rt::Eval<bool>",
-        ),
+    for test in [
+        r"<<Print(0, n), 2>> \in {<<Nil, 2>>, <<1, 2>>}",
+        r"{Print(0, n)} \in {{Nil}, {1}}",
+        r"<<Print(0, n), 2>> \in {<<Nil>>, <<1, 2>>}",
     ] {
         let definitions = format!("CONSTANT Nil\nKnown(n) == {test}");
 
         let (rust, _) = compile_with(&definitions, "Known(k)", options.clone());
 
-        let signature = format!("fn known(&self, n: i64) -> {result} {{");
-        assert!(rust.contains(&signature), "{rust}");
+        assert!(rust.contains("fn known(&self, n: i64) -> bool {"), "{rust}");
     }
 }
 
 #[test]
-fn a_subset_with_an_effect_is_looked_up_in_a_domain_of_another_type() {
-    let definitions = r#"Ids(n) == Print(n, {n})
-Table(n) == [x \in {"a", n} |-> 0]"#;
+fn a_subset_is_looked_up_in_a_domain_and_has_its_effect_once() {
+    let compile_subset = |ids: &str| {
+        let definitions = format!("Ids(n) == {ids}\nTable(n) == [x \\in {{\"a\", n}} |-> 0]");
+        compile(&definitions, r"Ids(k) \subseteq DOMAIN Table(k)").0
+    };
 
-    let (rust, _) = compile(definitions, r"Ids(k) \subseteq DOMAIN Table(k)");
-
+    let rust = compile_subset("{n}");
     assert!(!rust.contains("rt::domain("), "{rust}");
+
+    let rust = compile_subset("Print(n, {n})");
+    assert_eq!(rust.matches(".ids(").count(), 1, "{rust}");
 }

@@ -36,7 +36,9 @@ fn comments_lead_back_to_macros_and_branches() {
         }
         variables queue = <<<<>>>>, down = FALSE, budget = 1;
         process (p = 1) == instance A(ref queue[_], ref down)
-          mapping queue[_] via ReliableLink mapping down via Crash(ref budget);",
+          mapping queue[_] via ReliableLink mapping down via Crash(ref budget);
+        \\* @crashes: 0;
+        ",
     );
     expect![[r#"
               either {
