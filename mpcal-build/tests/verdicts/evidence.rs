@@ -72,6 +72,31 @@ Spec == owner = {} /\ [][owner = {} /\ \E id \in Ids : owner' = {id}]_owner";
 }
 
 #[test]
+fn a_symmetry_that_only_a_late_state_refutes_is_not_trusted() {
+    let definitions = r"Swaps == Permutations({x, y})
+Safe == n < 2000 \/ owner # y";
+    let entries = "SPECIFICATION Spec CONSTANTS x = x y = y SYMMETRY Swaps INVARIANT Safe CHECK_DEADLOCK FALSE";
+
+    let model = r"(* --mpcal M {
+  variables owner \in {x, y}, n = 0;
+  process (p = 1) { count: while (n < 2000) { n := n + 1; }; }
+} *)";
+    project(&format!("CONSTANTS x, y\n{model}\n{definitions}"), entries).expect(
+        "verify --threads 1 M.tla",
+        1,
+        "Safe is violated",
+    );
+
+    let plain = r"VARIABLES owner, n
+Spec == owner \in {x, y} /\ n = 0 /\ [][n < 2000 /\ n' = n + 1 /\ UNCHANGED owner]_<<owner, n>>";
+    project(&format!("CONSTANTS x, y\n{plain}\n{definitions}"), entries).expect(
+        "verify --threads 1 M.tla",
+        0,
+        "`SYMMETRY` is true, which could not",
+    );
+}
+
+#[test]
 fn a_view_cannot_hide_a_violation_of_liveness() {
     // The view merges the state in which the counter is stuck with the initial one.
     let body = r"VARIABLE n

@@ -30,6 +30,28 @@ struct Observation {
 
 #[doc(hidden)]
 impl Program {
+    /// Returns `true` if the static analysis establishes the declared `SYMMETRY`, or `None` if it cannot run. This needs a
+    /// large stack.
+    #[must_use]
+    pub fn establishes_declared_symmetry(
+        self: &Arc<Self>,
+        source: ProgramSource<'_>,
+    ) -> Option<bool> {
+        if self.permutations.len() == 1 || self.reduction.get().is_some() {
+            return Some(true);
+        }
+        let options = ReductionOptions {
+            is_advisory: true,
+            ..ReductionOptions::default()
+        };
+        let (_, findings) = self.plan(source, options).ok()?;
+        Some(
+            findings
+                .iter()
+                .all(|finding| finding.kind != FindingKind::Declared),
+        )
+    }
+
     /// Returns a description of the evidence that the declared `SYMMETRY` is false, with the first expression that keeps
     /// the analysis from establishing it. This sets probes, and needs a large stack.
     #[must_use]

@@ -34,6 +34,9 @@ const IDLE: &str = "a state that waits for a further request is no deadlock; TLC
 const LACKS_ENVIRONMENT: &str = "deadlock and liveness cannot be checked, because the `INSTANCE` leaves out the \
     environment's steps: declare the variables that the warnings name, or check only safety, with `--allow-deadlock`";
 
+const UNPROVEN_SYMMETRY: &str =
+    "the configuration's `SYMMETRY` is true, which could not be established";
+
 const UNGUIDED: &str = "the walks are not guided and use one thread, because the specification uses registers, \
     statistics, the trace, files, commands or the clock; without them, deep bugs are found much sooner";
 
@@ -123,12 +126,13 @@ impl<'r> Run<'r> {
 
         // A false symmetry can only hide a violation.
         let has_passed = !self.flags.simulate && matches!(findings.report.verdict, Verdict::Holds);
+
+        // A checkpoint, a dump, the other processes and a spent limit belong to the first search.
+        let can_repeat = findings.report.is_exhaustive()
+            && options.keep.is_none()
+            && options.dump.is_none()
+            && findings.cluster.is_none();
         if let Some(warning) = has_passed.then(|| system.symmetry_warning()).flatten() {
-            // A checkpoint, a dump, the other processes and a spent limit belong to the first search.
-            let can_repeat = findings.report.is_exhaustive()
-                && options.keep.is_none()
-                && options.dump.is_none()
-                && findings.cluster.is_none();
             let is_denied = self.config.deny.iter().any(|code| code == warning.code);
             if is_denied || !can_repeat {
                 let error = Diagnostic {
@@ -142,6 +146,29 @@ impl<'r> Run<'r> {
             report::show(system.sources(), &[warning], self.format);
             drop(system);
             return self.check_without_symmetry(linked);
+        }
+
+        let is_sound = if has_passed {
+            system.has_sound_symmetry()
+        } else {
+            Some(true)
+        };
+        let is_mpcal = subject
+            .spec
+            .as_ref()
+            .is_none_or(SpecCompilation::has_mpcal_block);
+        if is_sound == Some(false) && is_mpcal && can_repeat {
+            report::note(
+                self.format,
+                "the SYMMETRY could not be established; `--reduce` names the cause",
+            );
+            drop(system);
+            return self.check_without_symmetry(linked);
+        }
+        if is_sound != Some(true) {
+            findings
+                .assumptions
+                .push(Assumption::configured(UNPROVEN_SYMMETRY.to_owned()));
         }
         self.prepare_files(&subject, &system, &options, &mut findings);
 

@@ -93,6 +93,20 @@ impl Specification {
         Some(warning.help("remove SYMMETRY, and use `--reduce` instead"))
     }
 
+    /// Returns `true` if the configuration has no `SYMMETRY`, or one that the static analysis establishes. Returns `None`
+    /// if the analysis cannot run.
+    #[must_use]
+    pub fn has_sound_symmetry(&self) -> Option<bool> {
+        if self.spec.symmetry.is_none() {
+            return Some(true);
+        }
+        with_stack(|| {
+            self.context
+                .program
+                .establishes_declared_symmetry(self.source())
+        })
+    }
+
     fn source(&self) -> ProgramSource<'_> {
         let processes = self
             .archetypes()
