@@ -126,3 +126,38 @@ fn an_overlap_is_found_even_if_only_the_translation_can_check_the_properties() {
     std::fs::write(model.path("M.cfg"), entries + "\nINVARIANT Moves").unwrap();
     model.expect(ENGINES[0], 1, ERROR);
 }
+
+#[test]
+fn an_incomplete_search_does_not_excuse_a_queue_of_callers() {
+    let block = r"
+import Requests, Replies;
+archetype Server(ref requests, ref replies) variables queue = <<>>, n = 0; {
+  start: while (n < 3000) { n := n + 1; };
+  serve: while (TRUE) {
+    either { queue := Append(queue, requests); }
+    or { await queue # <<>>; replies := Head(queue); queue := Tail(queue); };
+  };
+}
+variables requests = 2, replies = {};
+process (server = 1) == instance Server(ref requests, ref replies)
+  mapping requests via Requests({1}) mapping replies via Replies;";
+    project(block, &[]).expect(ENGINES[0], 1, ERROR);
+}
+
+#[test]
+fn an_answer_that_survives_the_restart_of_its_relay_fails() {
+    let block = r"
+import DurableLink, Requests, Replies;
+archetype Relay(ref net[_], ref requests, ref replies) {
+  forward: while (TRUE) { net[2] := requests; answer: replies := net[self]; };
+}
+archetype Echo(ref net[_]) { echo: while (TRUE) { net[1] := net[self]; }; }
+variables requests = 2, replies = {}, net = [id \in Ids |-> <<>>];
+process (relay = 1) == instance Relay(ref net[_], ref requests, ref replies)
+  mapping net[_] via DurableLink mapping requests via Requests({1}) mapping replies via Replies;
+process (server = 2) == instance Echo(ref net[_]) mapping net[_] via DurableLink;";
+    project(block, &[]).expect(ENGINES[0], 1, ERROR);
+
+    let durable = ("archetype Relay", "\\* @durable\narchetype Relay");
+    project(block, &[durable]).expect(ENGINES[0], 0, CORRECT);
+}

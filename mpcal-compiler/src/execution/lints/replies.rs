@@ -18,7 +18,7 @@ use crate::front::configuration::configure;
 use crate::ir::requests::overlap;
 use crate::ir::resolved::Standard;
 use crate::ir::standard::Kind;
-use crate::ir::storage::ProcessStorage;
+use crate::ir::storage::{Delivery, ProcessStorage};
 use crate::ir::trees::Trees;
 use crate::ir::types::Type;
 use crate::middle::infer::TypedModel;
@@ -67,6 +67,18 @@ impl Compilation {
                 out.push(dropped_reply(label));
             }
 
+            // A search that has given up, or that has no crashes, excuses nothing that the text shows.
+            for (declaration, suspect) in &suspects {
+                if let Some(reply) = suspect.certain_reply.filter(|_| end.is_none()) {
+                    out.push(unrefuted_reply(reply));
+                }
+                if suspect.has_stale_answer {
+                    out.push(reply_after_restart(
+                        trees.model.processes[*declaration].span,
+                    ));
+                }
+            }
+
             suspects.retain(|_, suspect| suspect.may_forget || end.is_none());
             let name = |declaration: &usize| trees.model.processes[*declaration].name.to_string();
             Some(suspects.keys().map(name).collect())
@@ -84,6 +96,10 @@ impl Compilation {
 struct Suspect {
     /// `true` if a crash can make the process forget a request, which the search does not explore.
     may_forget: bool,
+    /// `true` if a restart forgets a request whose answer a durable link still delivers.
+    has_stale_answer: bool,
+    /// A reply that is computed from a stored earlier request.
+    certain_reply: Option<Span>,
 }
 
 /// Returns the suspects by declaration. `has_crashes` is `true` if the check lets every node crash.
@@ -97,11 +113,23 @@ fn suspects(Trees { model, normal }: &Trees, has_crashes: bool) -> BTreeMap<usiz
         let may_forget = may_crash && overlap::has_volatile_state(model, normal, &storage);
         let may_restart = may_forget && !storage.is_durable;
 
-        if overlap::find(model, normal, &storage).is_some()
-            || overlap::is_possible(model, normal, &storage, may_restart)
-        {
-            suspects.insert(declaration, Suspect { may_forget });
+        let late = overlap::find(model, normal, &storage);
+        let is_possible = overlap::is_possible(model, normal, &storage, may_restart);
+        if late.is_none() && !is_possible {
+            continue;
         }
+
+        let reads_durable_link = storage.parameters.iter().any(|parameter| {
+            parameter.delivery() == Some(Delivery::Durable) && parameter.is_read()
+        });
+        let suspect = Suspect {
+            may_forget,
+            has_stale_answer: may_restart && is_possible && reads_durable_link,
+            certain_reply: late
+                .filter(|reply| reply.is_certain)
+                .map(|reply| reply.span),
+        };
+        suspects.insert(declaration, suspect);
     }
     suspects
 }
@@ -232,4 +260,16 @@ fn dropped_reply(label: Span) -> Diagnostic {
     Diagnostic::error("dropped-reply", label, "a reply of this step does not say which request it answers")
         .because("in a run of the model, an earlier request is still unanswered, so the reply may be for either")
         .help("give each request a field `requestId`, and copy it to the reply; or answer each request at once")
+}
+
+fn unrefuted_reply(reply: Span) -> Diagnostic {
+    Diagnostic::error("dropped-reply", reply, "this reply does not say which request it answers")
+        .because("it is computed from an earlier request, and the search for overlapping requests could not be completed")
+        .help("give each request a field `requestId`, and copy it to the reply")
+}
+
+fn reply_after_restart(process: Span) -> Diagnostic {
+    Diagnostic::error("dropped-reply", process, "the replies of this process do not say which request they answer")
+        .because("a restart forgets an open request, and a durable link then delivers its answer for the next one")
+        .help("give each request a field `requestId`, and copy it to the reply; or mark the archetype `@durable`")
 }
