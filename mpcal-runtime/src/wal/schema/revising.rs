@@ -64,6 +64,35 @@ mod tests {
         type Codec = MessagePack;
     }
 
+    #[derive(Debug, Serialize, serde::Deserialize)]
+    struct Noted {
+        id: u8,
+        note: u8,
+    }
+
+    #[derive(Debug, Serialize, serde::Deserialize)]
+    struct Unnoted {
+        id: u8,
+        #[serde(default, skip_serializing, rename = "note")]
+        _note: u8,
+    }
+
+    #[test]
+    fn a_log_refuses_an_edit_that_makes_the_keys_of_different_values_equal() {
+        type Edited = Function<Opaque<Unnoted, Keys>, i64>;
+
+        let types = ResourceTypes::new("receipts", vec![Edited::schema()]);
+        let key = |note: u8| Opaque::<Noted, Keys>::new(Noted { id: 1, note });
+        let open = |value: i64| {
+            let stored = encode(&Function::from_iter([(key(1), 1_i64), (key(2), value)]));
+            types.revised(|| Ok(decode::<Edited>(&stored).unwrap()))
+        };
+
+        assert_eq!(open(1).unwrap().len(), 1);
+        let refusal = open(2).unwrap_err().to_string();
+        assert!(refusal.contains("merge their entries"), "{refusal}");
+    }
+
     #[test]
     fn outside_a_log_equal_keys_merge_only_if_their_values_are_equal() {
         let key = |items: [u8; 2]| Opaque::<Vec<u8>, Keys>::new(items.to_vec());

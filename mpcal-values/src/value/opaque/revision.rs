@@ -141,11 +141,11 @@ impl Revisions {
 
     /// Revises the opaque values inside `value`.
     ///
-    /// Equal elements of a set merge. If equal keys of a function have different values, one of them is revised and the
-    /// others keep their encodings, so that no entry is lost.
+    /// Equal elements of a set merge. Release 0.1.5 stored a key with a hash table in several orders. If such keys have
+    /// different values, one of them is revised and the others keep their encodings, so that no entry is lost.
     ///
     /// # Errors
-    /// Fails if one of the values cannot be read without loss.
+    /// Fails if one of the values cannot be read without loss, or if another edit makes two such keys equal.
     pub fn apply(&self, value: &Value) -> Result<Value, String> {
         let apply = |part: &Value| self.apply(part);
         Ok(match value {
@@ -176,10 +176,37 @@ impl Revisions {
             }
         }
 
+        let is_edited = moved.iter().any(|(key, ..)| !self.only_reorders(key));
         for (key, new_key, value) in moved {
             let is_taken = revised.get(&new_key).is_some_and(|other| *other != value);
+            if is_taken && is_edited {
+                return Err(
+                    "two opaque keys of a function are equal after the edit of their type, and have different values: \
+                     merge their entries with a migration"
+                        .to_owned(),
+                );
+            }
             revised.insert(if is_taken { key } else { new_key }, value);
         }
         Ok(revised)
+    }
+
+    /// Returns `true` if each revision inside `value` is a permutation of the stored encoding.
+    fn only_reorders(&self, value: &Value) -> bool {
+        let sorted = |name: &Str| {
+            let mut bytes = name.as_str().as_bytes().to_vec();
+            bytes.sort_unstable();
+            bytes
+        };
+
+        let mut is_permutation = true;
+        super::for_each(value, &mut |_, element| {
+            if let Value::Model(name) = element
+                && let Some(Ok(revised)) = self.0.get(name)
+            {
+                is_permutation &= sorted(name) == sorted(revised);
+            }
+        });
+        is_permutation
     }
 }
