@@ -560,10 +560,16 @@ impl<K: Data, T: Data> Replicated<K, T> {
             .map(|log| log.declared_descriptor(&self.name, &self.types))
             .transpose()?;
         let converter = self.types.converter(descriptor.or(declared.as_deref()))?;
-        self.types.revised(|| match converter {
-            Some(converter) => converter.whole(bytes, &self.initial),
-            None => decode(bytes).ok_or_else(|| self.types.undecodable()),
-        })
+        let convert = || {
+            self.types.revised(|| match converter {
+                Some(converter) => converter.whole(bytes, &self.initial),
+                None => decode(bytes).ok_or_else(|| self.types.undecodable()),
+            })
+        };
+        match self.set.log.get() {
+            Some(log) => log.wal().with_opaque_sets(&self.name, &self.types, convert),
+            None => convert(),
+        }
     }
 }
 

@@ -50,6 +50,22 @@ impl Wal {
             .get_or_init(|| Arc::new(SetHistory { current, siblings }));
     }
 
+    /// Runs `decode` for a value of the resource `name` that the log does not rewrite, and converts the opaque elements of
+    /// its dynamic parts.
+    pub(crate) fn with_opaque_sets<T>(
+        &self,
+        name: &str,
+        types: &ResourceTypes,
+        decode: impl FnOnce() -> io::Result<T>,
+    ) -> io::Result<T> {
+        let Some(history) = self.opaque_sets_for(types) else {
+            return decode();
+        };
+
+        let (decoded, renamings) = history.convert(decode);
+        check(name, &renamings).and(decoded)
+    }
+
     /// Returns the history of the opaque sets if a resource with these types depends on it, and logs the new sets.
     pub(super) fn opaque_sets_for(&self, types: &ResourceTypes) -> Option<&Arc<SetHistory>> {
         let history = self
@@ -147,8 +163,25 @@ pub(super) fn check(resource: &str, renamings: &Renamings) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::value::Schema;
+    use crate::value::{Schema, Value};
     use crate::wal::WalConfig;
+
+    #[tokio::test]
+    async fn a_value_that_is_converted_on_each_read_follows_a_renamed_set() -> io::Result<()> {
+        let directory = tempfile::tempdir()?;
+        let wal = Wal::open(directory.path().join("node.wal"), &WalConfig::default())?;
+        wal.declare_opaque_sets(vec![SetDescription {
+            name: "Ids",
+            accepts: |_, _| true,
+            revise: |_, _| Ok(None),
+        }]);
+
+        let types = ResourceTypes::new("seen", vec![Some(Schema::Value)]);
+        let stored = encode(&Value::Model("~Keys:x61".into()));
+        let read = wal.with_opaque_sets("seen", &types, || Ok(decode::<Value>(&stored)))?;
+        assert_eq!(read, Some(Value::Model("~Ids:x61".into())));
+        wal.close().await
+    }
 
     #[tokio::test]
     async fn a_set_is_never_taken_for_a_former_sibling() -> io::Result<()> {
