@@ -69,6 +69,10 @@ pub trait Archetype: Send + 'static {
     /// The archetype's local state as one plain value: its current label, local variables and procedure stack.
     type State: Clone + Debug + Eq + Hash + Serialize + DeserializeOwned + Send + Sync;
 
+    /// `true` for a generated archetype, whose state always has a [schema](Self::state_schema).
+    #[doc(hidden)]
+    const IS_GENERATED: bool = false;
+
     /// Returns the archetype's name in the model.
     fn name(&self) -> &'static str;
 
@@ -114,7 +118,7 @@ pub trait Archetype: Send + 'static {
     /// Returns a description of the layout of [`State`](Self::State), which uses the names in the model's source.
     ///
     /// The write-ahead log stores this schema along with an archetype's state, so that the state can be read after the
-    /// model has changed. If this function returns `None`, a stored state is assumed to have the current layout.
+    /// model has changed. If this function returns `None`, the log refuses an edit that would misread the stored state.
     fn state_schema() -> Option<Schema> {
         None
     }

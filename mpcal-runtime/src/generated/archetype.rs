@@ -38,6 +38,8 @@ macro_rules! __archetype {
         impl $crate::generated::Archetype for $name {
             type State = State;
 
+            const IS_GENERATED: bool = true;
+
             fn name(&self) -> &'static str {
                 $crate::__archetype!(@spelt $name $($text)?)
             }

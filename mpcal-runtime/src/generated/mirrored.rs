@@ -92,6 +92,8 @@ fn with_entry<T: Data>(mirror: &T, id: &Value, value: &Value) -> Eval<T> {
 impl<A: Archetype, T: Data> Archetype for Mirrored<A, T> {
     type State = A::State;
 
+    const IS_GENERATED: bool = A::IS_GENERATED;
+
     fn name(&self) -> &'static str {
         self.archetype.name()
     }

@@ -68,10 +68,14 @@ use crate::host::{self, Listener};
 use crate::txn::mapping::{Durability, MappingMacro, PlainVariable};
 use crate::txn::section::Section;
 use crate::value::{Data, check_nesting};
-use crate::wal::{ResourceTypes, Wal, name_in_use};
+use crate::wal::{Outline, ResourceTypes, Wal, name_in_use};
 
 /// The start of the name under which a variable's descriptor is replicated beside its value. No model has such a name.
 const DESCRIPTOR_PREFIX: char = '\0';
+
+/// The start of the name under which the outline of a type without a schema is replicated. It is apart from the descriptor,
+/// which release 0.1.5 could otherwise not read.
+const OUTLINE_PREFIX: &str = "\0\0";
 
 /// Settings for replicated variables.
 #[derive(Clone, Debug)]
@@ -406,7 +410,15 @@ impl<K: Data> ReplicatedSet<K> {
         let descriptor_name = format!("{DESCRIPTOR_PREFIX}{name}").into();
         let set = self.0.clone();
         let types = Arc::new(types);
+
+        // Only a type with a hand-written part lacks excerpts. The constant keeps the tracer out of generated programs.
+        let outline = if T::HAS_EXCERPTS {
+            None
+        } else {
+            T::schema().is_none().then(|| Arc::new(Outline::of::<T>()))
+        };
         Replicated {
+            outline,
             set,
             name: name.into(),
             descriptor_name,
@@ -425,6 +437,21 @@ fn variable_names<K: Data>(acceptor: &AcceptorState<K, Values>) -> Vec<String> {
         .filter(|name| !name.starts_with(DESCRIPTOR_PREFIX))
         .cloned()
         .collect()
+}
+
+/// Fails if a type with this `outline` would misread the variable `name` in `values`.
+fn check_outline(name: &str, outline: &Outline, values: &Values) -> io::Result<()> {
+    let stored = values.get(&format!("{OUTLINE_PREFIX}{name}"));
+    let stored = stored.and_then(decode::<Outline>);
+    let Some(conflict) = stored.and_then(|stored| outline.conflict(&stored)) else {
+        return Ok(());
+    };
+
+    let message = format!(
+        "cannot read the replicated variable `{name}`: its hand-written type has changed: {conflict}\n  help: keep the \
+         old type, or copy the value to a variable with another name"
+    );
+    Err(io::Error::new(io::ErrorKind::InvalidData, message))
 }
 
 fn not_a_set(name: &str) -> io::Error {
@@ -464,6 +491,8 @@ pub struct Replicated<K: Data, T: Data> {
     name: Arc<str>,
     descriptor_name: Arc<str>,
     types: Arc<ResourceTypes>,
+    /// The outline of `T`, if that has no schema.
+    outline: Option<Arc<Outline>>,
     initial: T,
     /// A cache of the most recently decoded value, with its version number.
     decoded: Arc<Mutex<Option<(u64, T)>>>,
@@ -481,6 +510,7 @@ impl<K: Data, T: Data> Clone for Replicated<K, T> {
             name,
             descriptor_name,
             types,
+            outline: self.outline.clone(),
             initial: self.initial.clone(),
             decoded,
         }
@@ -560,6 +590,10 @@ impl<K: Data, T: Data> Replicated<K, T> {
             .map(|log| log.declared_descriptor(&self.name, &self.types))
             .transpose()?;
         let converter = self.types.converter(descriptor.or(declared.as_deref()))?;
+        if let Some(outline) = self.outline.as_deref().filter(|_| converter.is_none()) {
+            check_outline(&self.name, outline, values)?;
+        }
+
         let convert = || {
             self.types.revised(|| match converter {
                 Some(converter) => converter.whole(bytes, &self.initial),
@@ -606,6 +640,10 @@ impl<K: Data, T: Data> MappingMacro for Replicated<K, T> {
             self.descriptor_name.to_string(),
             self.types.descriptor().to_vec(),
         );
+        if let Some(outline) = self.outline.as_deref() {
+            let name = format!("{OUTLINE_PREFIX}{}", self.name);
+            staged.written.insert(name, encode(outline));
+        }
         Ok(())
     }
 

@@ -156,7 +156,10 @@ impl<A: Archetype> Stepper<A> {
     pub fn durable(mut archetype: A, wal: &Wal, name: &str) -> io::Result<Self> {
         let schema = A::state_schema();
         let has_schema = schema.is_some();
-        let types = wal.types(name, vec![schema]);
+        let mut types = wal.types(name, vec![schema]);
+        if !A::IS_GENERATED {
+            types = types.with_outline(crate::wal::Outline::of::<A::State>);
+        }
 
         let (cell, is_new) = wal.claim_typed(name, &types, |content, converter| {
             let (wal, name): (_, Arc<str>) = (wal.clone(), name.into());
