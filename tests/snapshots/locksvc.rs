@@ -677,7 +677,6 @@ mod model {
 
     impl rt::wiring::Wiring for Variables {
         const NAME: &'static str = "LockService";
-        const EDITION: u32 = 2;
         fn checked() -> Option<Constants> {
             Some(Constants::for_production(3))
         }

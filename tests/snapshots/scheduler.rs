@@ -2148,7 +2148,6 @@ mod model {
 
     impl rt::wiring::Wiring for Variables {
         const NAME: &'static str = "Scheduler";
-        const EDITION: u32 = 2;
         const OPAQUE_SETS: &'static [rt::wiring::SetDescription] = &[Payloads::SET];
         fn checked() -> Option<Constants> {
             Some(Constants::for_production(rt::Set::from([101, 102]), 2))

@@ -1158,7 +1158,6 @@ mod model {
 
     impl rt::wiring::Wiring for Variables {
         const NAME: &'static str = "Store";
-        const EDITION: u32 = 2;
         const PLACEHOLDERS: &'static [&'static str] = &["Commands"];
         fn checked() -> Option<Constants> {
             Some(Constants::for_production(2))
