@@ -389,9 +389,11 @@ View == vars",
         output.contains("the constraint Small cuts behaviours off: one is stuck after 3 steps"),
         "{output}"
     );
+
+    // A check of liveness ignores the view, so the finding remains.
     let vacuity = &module.json(&format!("{configuration} VIEW View"), "")["vacuity"];
     assert!(
-        vacuity["findings"] == json!([]) && vacuity["undecided"][0].is_string(),
+        vacuity["findings"][0]["name"] == "Impossible" && vacuity["undecided"] == json!([]),
         "{vacuity}"
     );
 }

@@ -514,8 +514,8 @@ fn each_form_of_input_is_checked_or_rejected() {
         (
             "P == <>(x = 2)\nV == x",
             "SPECIFICATION Spec\nPROPERTY P\nVIEW V",
-            1,
-            "under a VIEW",
+            0,
+            "searching without SYMMETRY and VIEW",
         ),
         (
             "P == <>(x = 2)\nA == x' < 2",
