@@ -133,6 +133,7 @@ fn a_node_without_an_inbox_that_it_reads_is_never_ready() {
 #[test]
 fn a_durable_step_cannot_send_a_synchronous_message() {
     let mut run = build(&RELAY.replace("  archetype Source", "  \\* @durable\n  archetype Source"));
+    run.start("relay");
     run.start("sink");
     run.output("source")
         .assert_exit(1, "a step that writes durable state");
