@@ -32,14 +32,12 @@ fn macros(directory: &Path) -> String {
     text
 }
 
-/// Returns `true` if `diagnostic` is the general warning about a misplaced annotation, and `others` have a specific one.
+/// Returns `true` if `diagnostic` is the general error about a misplaced annotation, and `others` have a specific one.
 fn is_replaced(diagnostic: &str, others: &BTreeSet<String>) -> bool {
     let general: Value = serde_json::from_str(diagnostic).unwrap();
     let replaces = |other: &String| {
         let other: Value = serde_json::from_str(other).unwrap();
-        let is_specific =
-            other["code"] == "default-annotation" || other["code"] == "type-annotation";
-        is_specific && other["primary"]["line"] == general["primary"]["line"]
+        other["code"] == "type-annotation" && other["primary"]["line"] == general["primary"]["line"]
     };
     general["code"] == "ignored-annotation" && others.iter().any(replaces)
 }

@@ -9,13 +9,12 @@ use proc_macro2::TokenStream;
 use quote::quote;
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
-use crate::base::source::{Source, Sources, Span};
+use crate::base::source::{Source, Sources};
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{ConstantId, Model, OperatorId};
 use crate::ir::types::{Record, Tag, Type};
 use crate::middle::infer::Types;
 use crate::syntax::annotations::keywords::DEFAULT;
-use crate::syntax::annotations::mentions;
 use crate::syntax::ast::{self, ExprKind, Unit};
 use crate::syntax::parse_module;
 
@@ -45,8 +44,9 @@ impl Defaults {
             |file: &Source| !std::ptr::eq(file, sources.model()) && crate::syntax::has_block(file);
 
         let mut found = Self(Vec::new());
-        for (span, text) in sources.files().flat_map(annotations) {
-            match text.and_then(|text| parse(text, model)).and_then(|default| found.validate(default, types)) {
+        for annotation in sources.files().flat_map(|file| DEFAULT.find(file)) {
+            let span = annotation.marker;
+            match parse(annotation.argument, model).and_then(|default| found.validate(default, types)) {
                 Ok(default) => found.0.push(default),
                 // A library's default may be for a part that is not imported, or be read once for each import.
                 Err(_) if is_library(sources.file(span)) => {}
@@ -126,29 +126,6 @@ impl Defaults {
         }
         quote!(; defaults { #(#defaults),* })
     }
-}
-
-/// Finds the `@default` annotations in `file`. For each, returns the span of the keyword, and either the rest of the
-/// line or the reason why the annotation is misplaced.
-fn annotations(file: &Source) -> impl Iterator<Item = (Span, Result<&str, String>)> {
-    let mentions = mentions(file).filter(|it| it.word == DEFAULT.name());
-    mentions.filter_map(|mention| {
-        if let Some(annotation) = DEFAULT.read(mention) {
-            return Some((annotation.marker, Ok(annotation.argument)));
-        }
-
-        // Prose may mention the keyword, too.
-        let is_meant = mention.after.contains('=') && !mention.before.contains(['`', '"']);
-        let (span, problem) = match mention.after.chars().next()? {
-            ':' => (
-                mention.span_of(DEFAULT.marker),
-                "`@default:` must be the first word of its comment",
-            ),
-            ' ' => (mention.span, "`@default` is not followed by `:`"),
-            _ => return None,
-        };
-        is_meant.then(|| (span, Err(problem.to_owned())))
-    })
 }
 
 fn parse(line: &str, model: &Model) -> Result<(Symbol, DefaultLiteral), String> {
