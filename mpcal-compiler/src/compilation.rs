@@ -407,12 +407,12 @@ impl Compilation {
             let mut model = resolved.model.clone();
             let normal = crate::middle::normalize::normalize(&mut model, out);
             crate::front::check::check_history(&model, &normal, out);
-            self.check_crashes(&model, &normal, out);
             crate::front::check::warn_computed_inboxes(&model, &normal, out);
             crate::front::check::check_requests(&self.sources, &model, &normal, out);
             crate::front::check::check_open_sets(&model, &normal, self.configuration()?, out);
             crate::front::check::warn_unchecked_members(&self.sources, &model, &normal, out);
             crate::front::check::warn_non_monotonic_uses(&model, &normal, out);
+            self.check_crashes(&model, &normal, out);
             crate::front::check::warn_unbounded_sets(&model, &normal, out);
             crate::front::check::warn_split_variables(
                 &model,

@@ -62,6 +62,15 @@ fn an_endless_exchange_has_finitely_many_states() {
 }
 
 #[test]
+fn a_capacity_is_an_assumption_across_a_crash() {
+    project(&model("BoundedLink(1)", "TRUE"), "").expect(
+        "verify --crashes 1 --allow-deadlock m.tla",
+        0,
+        "queues stay within `BoundedLink(1)`",
+    );
+}
+
+#[test]
 fn each_link_repeats_only_its_own_messages() {
     let two_links = |claim| {
         model("ReliableLink", claim)

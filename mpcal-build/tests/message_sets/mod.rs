@@ -132,6 +132,15 @@ fn a_crash_forgets_the_view() {
 }
 
 #[test]
+fn a_crash_needs_a_budget_if_a_smaller_view_matters() {
+    let command = "verify --crashes 1 --allow-deadlock m.tla";
+    let noticing = module(r"get: await 1 \notin msgs;");
+    project(&noticing, 0, "").expect(command, 1, "error[unchecked-crash]");
+    project(&noticing, 1, "").expect(command, 0, PASSED);
+    project(&module(r"get: await 1 \in msgs;"), 0, "").expect(command, 0, PASSED);
+}
+
+#[test]
 fn a_misuse_is_refused_with_a_remedy() {
     let reader = "Reader(ref msgs) mapping msgs via MessageSet(ref seen, ref stale)";
     let cases = [

@@ -208,7 +208,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "link-across-crash",
-        "A process that calls `restart()` uses `ReliableLink` or `BoundedLink` although `@crashes: 0` or `--crashes 0` turns node crashes off. These macros keep every message across the restart, but real reliable mailboxes lose the messages that a crashed sender has not delivered, and may repeat those that a crashed receiver has just read. The model checker therefore misses real behaviour. Check node crashes too, use `DurableLink`, whose messages survive crashes, or use `LossyLink` and retransmit. With node crashes, only a sender on a `BoundedLink` gets the warning: after a restart, its earlier messages no longer count towards the real capacity.",
+        "A link's macro leaves out an effect of a crash, in one of two ways. With node crashes, a process sends on a `BoundedLink`: after a restart, its earlier messages no longer count towards the real capacity, so a result lists that capacity as an assumption if it blocked a send. Or a process that calls `restart()` uses `ReliableLink` or `BoundedLink` although `@crashes: 0` or `--crashes 0` turns node crashes off. These macros keep every message across the restart, but real reliable mailboxes lose the messages that a crashed sender has not delivered, and may repeat those that a crashed receiver has just read. Use `DurableLink`, whose messages survive crashes, or use `LossyLink` and retransmit. In the second case, you can also check node crashes.",
     ),
     code(
         "link-as-queue",
@@ -408,7 +408,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "unchecked-crash",
-        "The check has node crashes, but leaves out something that a real crash does. A mapping macro of your own has `crash: loses`, or has `crash: resets` for a variable that several nodes share, and the checker cannot reproduce that loss. `verify` and `prove` therefore fail. Model the loss in a crash branch, and write `\\* @crashes: 0;`. In a translation for TLC, a `VIEW` without `crashesLeft` can hide the crashes.",
+        "The check has node crashes, but leaves out something that a real crash does. A mapping macro of your own has `crash: loses`, or has `crash: resets` for a variable that several nodes share, and the checker cannot reproduce that loss. `verify` and `prove` therefore fail. Model the loss in a crash branch, and write `\\* @crashes: 0;`. They also fail if a `MessageSet` with the warning `non-monotonic-guard` or `whole-set-value` has a budget of 0, at which a restarted process would lack no message: give it a budget of 1. In a translation for TLC, a `VIEW` without `crashesLeft` can hide the crashes.",
     ),
     code(
         "unchecked-initial-value",

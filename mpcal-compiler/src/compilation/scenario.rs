@@ -5,7 +5,9 @@ use std::borrow::Cow;
 use super::Compilation;
 use crate::back::tla::Crashes;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
-use crate::front::check::{leaves_out_crashes, warn_exceeded_capacities, warn_restarted_links};
+use crate::front::check::{
+    leaves_out_crashes, warn_crashed_views, warn_exceeded_capacities, warn_restarted_links,
+};
 use crate::front::crashes::annotated_count;
 use crate::ir::contract::CrashRule;
 use crate::ir::normal::Normal;
@@ -82,7 +84,7 @@ impl Compilation {
         configuration.and_then(annotated_count).or(in_model)
     }
 
-    /// Warns of the crashes that a check of the model leaves out.
+    /// Warns of the crashes that a check of the model leaves out. `out` has the warnings about its sets of messages.
     pub(super) fn check_crashes(&self, model: &Model, normal: &Normal, out: &mut Diagnostics) {
         let requested = self.requested_crashes();
         match requested.or_else(|| self.default_crashes(model, normal)) {
@@ -91,6 +93,13 @@ impl Compilation {
             Some(_) => {
                 crate::front::check::warn_volatile_resources(model, normal, out);
                 warn_exceeded_capacities(model, normal, out);
+
+                let notices_smaller_view = out.iter().any(|warning| {
+                    matches!(warning.code, "non-monotonic-guard" | "whole-set-value")
+                });
+                if notices_smaller_view && let Some(configuration) = self.configuration() {
+                    warn_crashed_views(model, configuration, out);
+                }
             }
         }
     }

@@ -6,6 +6,7 @@
 mod assigned_before_call;
 mod call_in_one_step;
 mod computed_inbox;
+mod crashed_view;
 mod eager_read;
 mod early_exit;
 mod history_variable;
@@ -40,6 +41,7 @@ mod yield_paths;
 
 pub(crate) use call_in_one_step::{check_calls, is_same_call_index};
 pub(crate) use computed_inbox::warn_computed_inboxes;
+pub(crate) use crashed_view::warn_crashed_views;
 pub(crate) use early_exit::check_early_exits;
 pub(crate) use history_variable::check_history;
 pub(crate) use impossible_label::{check_impossible_labels, refuse_renamed_labels};
