@@ -105,12 +105,12 @@ mod model {
         }
     }
 
-    /// A handle to a running process `server`, locksvc.tla:78
+    /// A handle to a running process `server`, locksvc.tla:77
     #[derive(Clone)]
     pub struct ServerHandle(rt::deploy::Process<Constants, i64>);
     rt::wiring::handle!(ServerHandle, "server", i64);
 
-    /// A handle to a running process `client`, locksvc.tla:81
+    /// A handle to a running process `client`, locksvc.tla:80
     #[derive(Clone)]
     pub struct ClientHandle(rt::deploy::Process<Constants, i64>);
     rt::wiring::handle!(ClientHandle, "client", i64);
@@ -127,19 +127,19 @@ mod model {
         }
     }
 
-    /// `Server == 0`, locksvc.tla:17
+    /// `Server == 0`, locksvc.tla:16
     pub const SERVER: i64 = 0;
 
     /// The number of times that each client takes the lock. A configuration can override it.
     ///
-    /// `Rounds == 2`, locksvc.tla:26
+    /// `Rounds == 2`, locksvc.tla:25
     pub const ROUNDS: i64 = 2;
 
     /// The model's constants, with its operators as methods. A method fails wherever TLC reports an error.
     #[derive(Clone, Debug, PartialEq, Eq, rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
     pub struct Constants {
-        /// `NumClients`, locksvc.tla:13
+        /// `NumClients`, locksvc.tla:12
         pub num_clients: i64,
     }
 
@@ -153,7 +153,7 @@ mod model {
         pub fn check(&self) -> rt::Eval<()> {
             rt::assume(
                 self.num_clients >= 0 && self.num_clients > 0,
-                "ASSUME NumClients \\in Nat /\\ NumClients > 0 (locksvc.tla:15:8)",
+                "ASSUME NumClients \\in Nat /\\ NumClients > 0 (locksvc.tla:14:8)",
             )
         }
 
@@ -162,13 +162,13 @@ mod model {
             Self { num_clients }
         }
 
-        /// Checks the parts of each `ASSUME` that mention no checker-only constant.
+        /// Checks the parts of each `ASSUME` that are about the constants that production uses.
         pub fn check_production(&self) -> rt::Eval<()> {
             rt::assume(
                 self.num_clients >= 0,
-                "ASSUME NumClients \\in Nat (locksvc.tla:15:8)",
+                "ASSUME NumClients \\in Nat (locksvc.tla:14:8)",
             )?;
-            rt::assume(self.num_clients > 0, "ASSUME NumClients > 0 (locksvc.tla:15:30)")
+            rt::assume(self.num_clients > 0, "ASSUME NumClients > 0 (locksvc.tla:14:30)")
         }
 
         /// Returns a fingerprint of the model and of the constants that production uses.
@@ -176,12 +176,12 @@ mod model {
             rt::identity_of(MODEL_HASH, &(&self.num_clients,))
         }
 
-        /// `Nodes == Clients \cup {Server}`, locksvc.tla:19
+        /// `Nodes == Clients \cup {Server}`, locksvc.tla:18
         pub fn nodes(&self) -> rt::Eval<rt::Set<i64>> {
             Ok(rt::union(&self.clients()?, &rt::Set::<i64>::from([SERVER])))
         }
 
-        /// `Clients == 1..NumClients`, locksvc.tla:18
+        /// `Clients == 1..NumClients`, locksvc.tla:17
         pub fn clients(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(1, self.num_clients)
         }
@@ -218,9 +218,9 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `serve`, locksvc.tla:35
+            /// `serve`, locksvc.tla:34
             Serve,
-            /// `handle`, locksvc.tla:39
+            /// `handle`, locksvc.tla:38
             Handle,
             Done,
         }
@@ -230,13 +230,13 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `message`, locksvc.tla:33
+            /// `message`, locksvc.tla:32
             pub message: rt::Slot<Message>,
-            /// `waiting = <<>>`, locksvc.tla:33
+            /// `waiting = <<>>`, locksvc.tla:32
             pub waiting: rt::Seq<i64>,
         }
 
-        /// Archetype `LockServer`, locksvc.tla:32
+        /// Archetype `LockServer`, locksvc.tla:31
         pub struct LockServer {
             id: i64,
             state: State,
@@ -268,7 +268,7 @@ mod model {
                 })
             }
 
-            /// `serve`, locksvc.tla:35
+            /// `serve`, locksvc.tla:34
             //   while (TRUE) {
             //     message := network[self];
             //
@@ -280,7 +280,7 @@ mod model {
                 Ok(Label::Handle)
             }
 
-            /// `handle`, locksvc.tla:39
+            /// `handle`, locksvc.tla:38
             //   if (message.kind = Request) {
             //     if (waiting = <<>>) {
             //       network[message.from] := [kind |-> Grant, from |-> self];
@@ -335,11 +335,11 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `acquire`, locksvc.tla:57
+            /// `acquire`, locksvc.tla:56
             Acquire,
-            /// `granted`, locksvc.tla:61
+            /// `granted`, locksvc.tla:60
             Granted,
-            /// `work`, locksvc.tla:66
+            /// `work`, locksvc.tla:65
             Work,
             Done,
         }
@@ -349,11 +349,11 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `answer`, locksvc.tla:55
+            /// `answer`, locksvc.tla:54
             pub answer: rt::Slot<Message>,
         }
 
-        /// Archetype `LockClient`, locksvc.tla:54
+        /// Archetype `LockClient`, locksvc.tla:53
         pub struct LockClient {
             id: i64,
             state: State,
@@ -392,7 +392,7 @@ mod model {
                 })
             }
 
-            /// `acquire`, locksvc.tla:57
+            /// `acquire`, locksvc.tla:56
             //   while (rounds > 0) {
             //     network[Server] := [kind |-> Request, from |-> self];
             //
@@ -411,7 +411,7 @@ mod model {
                 }
             }
 
-            /// `granted`, locksvc.tla:61
+            /// `granted`, locksvc.tla:60
             //   answer := network[self];
             //   assert answer.kind = Grant;
             //   holding[self] := TRUE;
@@ -422,13 +422,13 @@ mod model {
                     .assert(
                         answer.kind == MessageKind::Grant,
                         "answer.kind = Grant",
-                        "locksvc.tla:63:18",
+                        "locksvc.tla:62:18",
                     )?;
                 self.holding.write(section, &self.id, true)?;
                 Ok(Label::Work)
             }
 
-            /// `work`, locksvc.tla:66
+            /// `work`, locksvc.tla:65
             //   holding[self] := FALSE;
             //   network[Server] := [kind |-> Release, from |-> self];
             //   rounds := rounds - 1;
@@ -540,13 +540,13 @@ mod model {
         /// The model's global variables, held in memory.
         #[derive(Clone)]
         pub struct Variables {
-            /// `network = [node \in Nodes |-> <<>>]`, locksvc.tla:74
+            /// `network = [node \in Nodes |-> <<>>]`, locksvc.tla:73
             pub network: rt::Shared<
                 rt::Function<i64, rt::Function<i64, rt::Seq<Message>>>,
             >,
-            /// `holding = [client \in Clients |-> FALSE]`, locksvc.tla:75
+            /// `holding = [client \in Clients |-> FALSE]`, locksvc.tla:74
             pub holding: rt::Shared<rt::Function<i64, bool>>,
-            /// `rounds` of `client`, locksvc.tla:81
+            /// `rounds` of `client`, locksvc.tla:80
             pub rounds: rt::OwnVariable<i64, i64>,
         }
 

@@ -218,7 +218,7 @@ mod model {
         }
     }
 
-    /// A handle to a running process `coordinator`, scheduler.tla:141
+    /// A handle to a running process `coordinator`, scheduler.tla:140
     #[derive(Clone)]
     pub struct CoordinatorHandle(rt::deploy::Process<Constants, i64>);
     rt::wiring::handle!(CoordinatorHandle, "coordinator", i64);
@@ -256,7 +256,7 @@ mod model {
         }
     }
 
-    /// A handle to a running process `worker`, scheduler.tla:151
+    /// A handle to a running process `worker`, scheduler.tla:150
     #[derive(Clone)]
     pub struct WorkerHandle(rt::deploy::Process<Constants, i64>);
     rt::wiring::handle!(WorkerHandle, "worker", i64);
@@ -264,7 +264,7 @@ mod model {
     mod opaque_types {
         use ::mpcal_runtime::generated as rt;
 
-        /// An element of `Payloads`, which holds `String`, scheduler.tla:8
+        /// An element of `Payloads`, which holds `String`, scheduler.tla:7
         pub type Payloads = rt::Opaque<String, PayloadsSet>;
 
         /// The marker type of the set `Payloads`.
@@ -281,15 +281,15 @@ mod model {
     #[derive(Clone, Debug, PartialEq, Eq, rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
     pub struct Constants {
-        /// `Payloads`, scheduler.tla:8
+        /// `Payloads`, scheduler.tla:7
         pub payloads: rt::Set<Payloads>,
-        /// `Workers`, scheduler.tla:10
+        /// `Workers`, scheduler.tla:9
         pub workers: rt::Set<i64>,
-        /// `NumCoordinators`, scheduler.tla:11
+        /// `NumCoordinators`, scheduler.tla:10
         pub num_coordinators: i64,
-        /// `MaxJobs`, scheduler.tla:11
+        /// `MaxJobs`, scheduler.tla:10
         pub max_jobs: i64,
-        /// `MaxFaults`, scheduler.tla:11
+        /// `MaxFaults`, scheduler.tla:10
         pub max_faults: i64,
     }
 
@@ -321,7 +321,7 @@ mod model {
             }
         }
 
-        /// Checks the parts of each `ASSUME` that mention no checker-only constant.
+        /// Checks the parts of each `ASSUME` that are about the constants that production uses.
         pub fn check_production(&self) -> rt::Eval<()> {
             Ok(())
         }
@@ -331,7 +331,7 @@ mod model {
             rt::identity_of(MODEL_HASH, &(&self.num_coordinators,))
         }
 
-        /// `Coordinators == 1..NumCoordinators`, scheduler.tla:15
+        /// `Coordinators == 1..NumCoordinators`, scheduler.tla:14
         pub fn coordinators(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(1, self.num_coordinators)
         }
@@ -355,7 +355,7 @@ mod model {
 
         /// The replicated state. `running` maps each busy worker to its grant, and `token` counts the grants.
         ///
-        /// `Initial == [queue |-> <<>>, running |-> <<>>, token |-> 0, accepted |-> 0, finished |-> 0]`, scheduler.tla:19
+        /// `Initial == [queue |-> <<>>, running |-> <<>>, token |-> 0, accepted |-> 0, finished |-> 0]`, scheduler.tla:18
         pub fn initial(&self) -> StateRead {
             StateRead {
                 queue: rt::Seq::<Job>::new(),
@@ -416,12 +416,12 @@ mod model {
             Ok(changed)
         }
 
-        /// `MayClaim(s, w) == s.queue # <<>> /\ w \notin DOMAIN s.running`, scheduler.tla:21
+        /// `MayClaim(s, w) == s.queue # <<>> /\ w \notin DOMAIN s.running`, scheduler.tla:20
         pub fn may_claim(&self, s: &StateRead, w: i64) -> bool {
             !s.queue.is_empty() && s.running.get(&w).is_none()
         }
 
-        /// `Accept`, scheduler.tla:24
+        /// `Accept`, scheduler.tla:23
         pub fn accept(&self, s: StateRead, payload: &Payloads) -> rt::Eval<StateRead> {
             Ok(StateRead {
                 queue: rt::append(
@@ -436,7 +436,7 @@ mod model {
             })
         }
 
-        /// `Grant`, scheduler.tla:27
+        /// `Grant`, scheduler.tla:26
         pub fn grant(&self, s: StateRead, w: i64) -> rt::Eval<StateRead> {
             Ok(StateRead {
                 running: rt::with_entry(
@@ -453,12 +453,12 @@ mod model {
             })
         }
 
-        /// `Holds(s, w, token) == w \in DOMAIN s.running /\ s.running[w].token = token`, scheduler.tla:22
+        /// `Holds(s, w, token) == w \in DOMAIN s.running /\ s.running[w].token = token`, scheduler.tla:21
         pub fn holds(&self, s: &StateRead, w: i64, token: i64) -> rt::Eval<bool> {
             Ok(s.running.get(&w).is_some() && s.running.at(&w)?.token == token)
         }
 
-        /// `Finish(s, w) == [s EXCEPT !.running = Without(@, w), !.finished = @ + 1]`, scheduler.tla:32
+        /// `Finish(s, w) == [s EXCEPT !.running = Without(@, w), !.finished = @ + 1]`, scheduler.tla:31
         pub fn finish(&self, s: StateRead, w: i64) -> rt::Eval<StateRead> {
             Ok(StateRead {
                 running: self.without(s.running, w),
@@ -467,7 +467,7 @@ mod model {
             })
         }
 
-        /// `Without(f, key) == [other \in (DOMAIN f) \ {key} |-> f[other]]`, scheduler.tla:16
+        /// `Without(f, key) == [other \in (DOMAIN f) \ {key} |-> f[other]]`, scheduler.tla:15
         pub fn without(
             &self,
             f: rt::Function<i64, Grant>,
@@ -476,7 +476,7 @@ mod model {
             rt::without_key(f, &key)
         }
 
-        /// `Requeue(s, w) == [s EXCEPT !.running = Without(@, w), !.queue = Append(@, s.running[w].job)]`, scheduler.tla:33
+        /// `Requeue(s, w) == [s EXCEPT !.running = Without(@, w), !.queue = Append(@, s.running[w].job)]`, scheduler.tla:32
         pub fn requeue(&self, s: StateRead, w: i64) -> rt::Eval<StateRead> {
             Ok(StateRead {
                 running: self.without(s.running.clone(), w),
@@ -485,7 +485,7 @@ mod model {
             })
         }
 
-        /// `Settled(log, reports) == log = EmptyLog(Coordinators) /\ \A c \in Coordinators : reports[c] = <<>>`, scheduler.tla:138
+        /// `Settled(log, reports) == log = EmptyLog(Coordinators) /\ \A c \in Coordinators : reports[c] = <<>>`, scheduler.tla:137
         pub fn settled(
             &self,
             log: &rt::Function<i64, Log>,
@@ -752,7 +752,7 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `serve`, scheduler.tla:52
+            /// `serve`, scheduler.tla:51
             Serve,
             Done,
         }
@@ -762,11 +762,11 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `busy = FALSE`, scheduler.tla:50
+            /// `busy = FALSE`, scheduler.tla:49
             pub busy: bool,
         }
 
-        /// Archetype `Coordinator`, scheduler.tla:47
+        /// Archetype `Coordinator`, scheduler.tla:46
         pub struct Coordinator {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -831,7 +831,7 @@ mod model {
                 })
             }
 
-            /// `serve`, scheduler.tla:52
+            /// `serve`, scheduler.tla:51
             //   while (TRUE) {
             //     either {
             //       with (request = requests) {
@@ -878,7 +878,7 @@ mod model {
                 match section.either_enabled(&[true, !self.state.busy, true, true]) {
                     0 => {
                         let request = self.requests.read(section, &())?;
-                        section.guard(!self.state.busy, "~busy", "scheduler.tla:42:11")?;
+                        section.guard(!self.state.busy, "~busy", "scheduler.tla:41:11")?;
                         self.state.busy = true;
                         let value = Entry::Submit {
                             origin: self.id,
@@ -899,14 +899,14 @@ mod model {
                 Ok(Label::Serve)
             }
 
-            /// A branch of `serve`, scheduler.tla:58
+            /// A branch of `serve`, scheduler.tla:57
             fn serve_branch_2(&mut self, section: &mut rt::Section) -> rt::Step<()> {
-                section.guard(!self.state.busy, "~busy", "scheduler.tla:59:17")?;
+                section.guard(!self.state.busy, "~busy", "scheduler.tla:58:17")?;
                 let m = self.reports.read(section, &self.id)?;
                 match &m {
                     Message::Done { from, token: m_token, .. } => {
                         // propose([kind |-> "finish", origin |-> self, worker |-> m.from, token |-> m.token])
-                        section.guard(!self.state.busy, "~busy", "scheduler.tla:42:11")?;
+                        section.guard(!self.state.busy, "~busy", "scheduler.tla:41:11")?;
                         self.state.busy = true;
                         let value = Entry::Finish {
                             origin: self.id,
@@ -920,7 +920,7 @@ mod model {
                         if self.constants.may_claim(&state, *from) {
                             // propose([kind |-> "grant", origin |-> self, worker |-> m.from])
                             section
-                                .guard(!self.state.busy, "~busy", "scheduler.tla:42:11")?;
+                                .guard(!self.state.busy, "~busy", "scheduler.tla:41:11")?;
                             self.state.busy = true;
                             let value = Entry::Grant {
                                 origin: self.id,
@@ -933,7 +933,7 @@ mod model {
                 Ok(())
             }
 
-            /// A branch of `serve`, scheduler.tla:67
+            /// A branch of `serve`, scheduler.tla:66
             fn serve_branch_3(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let state = self.state_resource.read(section, &self.id)?;
                 let running = state.running.clone();
@@ -944,9 +944,9 @@ mod model {
                         &|w, subscriber| Ok(self.overdue.is_pending(subscriber, w)),
                     )?;
                 let overdue = self.overdue.read(section, &w)?;
-                section.guard(overdue, "overdue[w]", "scheduler.tla:69:19")?;
+                section.guard(overdue, "overdue[w]", "scheduler.tla:68:19")?;
                 // propose([kind |-> "expire", origin |-> self, worker |-> w, token |-> running[w].token])
-                section.guard(!self.state.busy, "~busy", "scheduler.tla:42:11")?;
+                section.guard(!self.state.busy, "~busy", "scheduler.tla:41:11")?;
                 self.state.busy = true;
                 let value = Entry::Expire {
                     origin: self.id,
@@ -959,7 +959,7 @@ mod model {
 
             /// Every replica applies every entry, and the one that proposed it answers.
             ///
-            /// A branch of `serve`, scheduler.tla:72
+            /// A branch of `serve`, scheduler.tla:71
             fn every_replica_applies_every_entry(
                 &mut self,
                 section: &mut rt::Section,
@@ -1043,9 +1043,9 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `idle`, scheduler.tla:100
+            /// `idle`, scheduler.tla:99
             Idle,
-            /// `work`, scheduler.tla:112
+            /// `work`, scheduler.tla:111
             Work,
             Done,
         }
@@ -1055,13 +1055,13 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `contact = 1`, scheduler.tla:98
+            /// `contact = 1`, scheduler.tla:97
             pub contact: i64,
-            /// `fence = 0`, scheduler.tla:98
+            /// `fence = 0`, scheduler.tla:97
             pub fence: i64,
         }
 
-        /// Archetype `Worker`, scheduler.tla:97
+        /// Archetype `Worker`, scheduler.tla:96
         pub struct Worker {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -1107,7 +1107,7 @@ mod model {
                 })
             }
 
-            /// `idle`, scheduler.tla:100
+            /// `idle`, scheduler.tla:99
             //   either {
             //     with (grant = grants[self]) {
             //       fence := grant.token;
@@ -1129,7 +1129,7 @@ mod model {
                     }
                     _ => {
                         let poll = self.poll.read(section, &())?;
-                        section.guard(poll, "poll", "scheduler.tla:107:15")?;
+                        section.guard(poll, "poll", "scheduler.tla:106:15")?;
                         self.state.contact = rt::add(
                             rt::modulo(
                                 self.state.contact,
@@ -1144,7 +1144,7 @@ mod model {
                 }
             }
 
-            /// `work`, scheduler.tla:112
+            /// `work`, scheduler.tla:111
             //   with (result = execute) {
             //     if (result.status = "ok") {
             //       reports[contact] := [kind |-> "done", from |-> self, token |-> fence];
@@ -1498,7 +1498,7 @@ mod model {
                     .assert(
                         value,
                         "Timeout(ref faults, Settled /\\ \\A w \\in Workers : pc[w] = \"Done\" \\/ (pc[w] = \"idle\" /\\ grants[w] = <<>>))",
-                        "scheduler.tla:146:28",
+                        "scheduler.tla:145:28",
                     )?;
                 variable = variable;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
@@ -1575,7 +1575,7 @@ mod model {
                     .assert(
                         false,
                         "Requests({[requestId |-> requests, payload |-> p] : p \\in Payloads})",
-                        "scheduler.tla:148:26",
+                        "scheduler.tla:147:26",
                     )?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
@@ -1613,7 +1613,7 @@ mod model {
             fn read(&mut self, section: &mut rt::Section, (): &()) -> rt::Step<Reply> {
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "Replies", "scheduler.tla:149:25")?;
+                section.assert(false, "Replies", "scheduler.tla:148:25")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -1696,7 +1696,7 @@ mod model {
                     .assert(
                         value,
                         "Timeout(ref faults, Settled /\\ MayClaim(state[1], self))",
-                        "scheduler.tla:154:22",
+                        "scheduler.tla:153:22",
                     )?;
                 variable = variable;
                 *self.variable.get_mut(section) = variable;
@@ -1816,29 +1816,29 @@ mod model {
         /// The model's global variables, held in memory.
         #[derive(Clone)]
         pub struct Variables {
-            /// `log = EmptyLog(Coordinators)`, scheduler.tla:125
+            /// `log = EmptyLog(Coordinators)`, scheduler.tla:124
             pub log: rt::Shared<rt::Function<i64, Log>>,
-            /// `state = [c \in Coordinators |-> Initial]`, scheduler.tla:127
+            /// `state = [c \in Coordinators |-> Initial]`, scheduler.tla:126
             pub state: rt::Shared<rt::Function<i64, StateRead>>,
-            /// `reports = [c \in Coordinators |-> <<>>]`, scheduler.tla:128
+            /// `reports = [c \in Coordinators |-> <<>>]`, scheduler.tla:127
             pub reports: rt::Shared<
                 rt::Function<i64, rt::Function<i64, rt::Seq<Message>>>,
             >,
-            /// `grants = [w \in Workers |-> <<>>]`, scheduler.tla:129
+            /// `grants = [w \in Workers |-> <<>>]`, scheduler.tla:128
             pub grants: rt::Shared<rt::Function<i64, rt::Function<i64, rt::Seq<Grant>>>>,
-            /// `overdue = [w \in Workers |-> FALSE]`, scheduler.tla:130
+            /// `overdue = [w \in Workers |-> FALSE]`, scheduler.tla:129
             pub overdue: rt::Shared<rt::Function<i64, bool>>,
-            /// `poll = FALSE`, scheduler.tla:131
+            /// `poll = FALSE`, scheduler.tla:130
             pub poll: rt::Shared<bool>,
-            /// `execute = <<>>`, scheduler.tla:132
+            /// `execute = <<>>`, scheduler.tla:131
             pub execute: rt::Shared<rt::Function<i64, Grant>>,
-            /// `requests = MaxJobs`, scheduler.tla:133
+            /// `requests = MaxJobs`, scheduler.tla:132
             pub requests: rt::Shared<i64>,
-            /// `replies = {}`, scheduler.tla:134
+            /// `replies = {}`, scheduler.tla:133
             pub replies: rt::Shared<rt::Set<Reply>>,
-            /// `faults = MaxFaults`, scheduler.tla:135
+            /// `faults = MaxFaults`, scheduler.tla:134
             pub faults: rt::Shared<i64>,
-            /// `pc = Settled /\ \A w \in Workers : pc[w] = "Done" \/ (pc[w] = "idle" /\ grants[w] = <<>>)`, scheduler.tla:147
+            /// `pc = Settled /\ \A w \in Workers : pc[w] = "Done" \/ (pc[w] = "idle" /\ grants[w] = <<>>)`, scheduler.tla:146
             pub pc: rt::Shared<rt::Function<i64, rt::Str>>,
         }
 
@@ -2064,7 +2064,13 @@ mod model {
                             .parameter("log")
                             .over("log")
                             .written()
-                            .library::<mpcal_raft::ReplicatedLog<_, _>>()?,
+                            .log::<
+                                mpcal_raft::ReplicatedLog<_, _>,
+                            >(
+                                rt::wiring::LogReader::new(0x67e9_c8cb_37e3_7579, true)
+                                    .constant(&constants.num_coordinators)
+                                    .derives::<StateRead>("state"),
+                            )?,
                         state_resource: process
                             .parameter("state")
                             .over("state")

@@ -112,15 +112,15 @@ mod model {
         }
     }
 
-    /// A handle to a running process `replica`, store.tla:123
+    /// A handle to a running process `replica`, store.tla:122
     #[derive(Clone)]
     pub struct ReplicaHandle(rt::deploy::Process<Constants, i64>);
     rt::wiring::handle!(ReplicaHandle, "replica", i64);
 
-    /// `Put == "put"`, store.tla:16
+    /// `Put == "put"`, store.tla:15
     pub const PUT: rt::Str = rt::Str::literal("put");
 
-    /// `Get == "get"`, store.tla:17
+    /// `Get == "get"`, store.tla:16
     pub const GET: rt::Str = rt::Str::literal("get");
 
     /// The model's constants, with its operators as methods. A method fails wherever TLC reports an error.
@@ -131,13 +131,13 @@ mod model {
         pub commands: rt::Set<Command>,
         /// `Places`, agreement.tla:11
         pub places: i64,
-        /// `NumReplicas`, store.tla:11
+        /// `NumReplicas`, store.tla:10
         pub num_replicas: i64,
-        /// `NumClients`, store.tla:11
+        /// `NumClients`, store.tla:10
         pub num_clients: i64,
-        /// `Rounds`, store.tla:11
+        /// `Rounds`, store.tla:10
         pub rounds: i64,
-        /// `Crashes`, store.tla:11
+        /// `Crashes`, store.tla:10
         pub crashes: i64,
     }
 
@@ -159,7 +159,7 @@ mod model {
             }
         }
 
-        /// Checks the parts of each `ASSUME` that mention no checker-only constant.
+        /// Checks the parts of each `ASSUME` that are about the constants that production uses.
         pub fn check_production(&self) -> rt::Eval<()> {
             Ok(())
         }
@@ -169,14 +169,14 @@ mod model {
             rt::identity_of(MODEL_HASH, &(&self.num_replicas,))
         }
 
-        /// `Clients == 1..NumClients`, store.tla:14
+        /// `Clients == 1..NumClients`, store.tla:13
         pub fn clients(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(1, self.num_clients)
         }
 
         /// The newest version that any client has seen.
         ///
-        /// `Newest`, store.tla:41
+        /// `Newest`, store.tla:40
         pub fn newest(&self, clients: &rt::Function<i64, Clients>) -> rt::Eval<i64> {
             rt::scan(
                     &rt::big_union(
@@ -196,7 +196,7 @@ mod model {
 
         /// In model checking, each client alternates between a put and a get.
         ///
-        /// `CommandOf`, store.tla:35
+        /// `CommandOf`, store.tla:34
         pub fn command_of(&self, client: i64, number: i64) -> rt::Eval<Command> {
             Ok(Command {
                 client,
@@ -214,12 +214,12 @@ mod model {
             self.commands.clone()
         }
 
-        /// `NoEntries == [key \in {} |-> Missing]`, store.tla:22
+        /// `NoEntries == [key \in {} |-> Missing]`, store.tla:21
         pub fn no_entries(&self) -> rt::Function<rt::Str, Entry> {
             rt::Function::<rt::Str, Entry>::new()
         }
 
-        /// `Missing == [value |-> "", version |-> 0]`, store.tla:21
+        /// `Missing == [value |-> "", version |-> 0]`, store.tla:20
         pub fn missing(&self) -> Entry {
             Entry {
                 value: rt::Str::literal(""),
@@ -229,12 +229,12 @@ mod model {
 
         /// A session holds the number and the result of a client's last applied command, for deduplication.
         ///
-        /// `NoSessions == [client \in {} |-> [number |-> 0, outcome |-> Missing]]`, store.tla:31
+        /// `NoSessions == [client \in {} |-> [number |-> 0, outcome |-> Missing]]`, store.tla:30
         pub fn no_sessions(&self) -> rt::Function<i64, Session> {
             rt::Function::<i64, Session>::new()
         }
 
-        /// `IsDone`, store.tla:32
+        /// `IsDone`, store.tla:31
         pub fn is_done(
             &self,
             sessions: &rt::Function<i64, Session>,
@@ -248,7 +248,7 @@ mod model {
 
         /// The result of a command: the entry that a get reads or a put writes.
         ///
-        /// `Outcome`, store.tla:26
+        /// `Outcome`, store.tla:25
         pub fn outcome(
             &self,
             entries: &rt::Function<rt::Str, Entry>,
@@ -267,7 +267,7 @@ mod model {
             )
         }
 
-        /// `Lookup(entries, key) == IF key \in DOMAIN entries THEN entries[key] ELSE Missing`, store.tla:23
+        /// `Lookup(entries, key) == IF key \in DOMAIN entries THEN entries[key] ELSE Missing`, store.tla:22
         pub fn lookup(
             &self,
             entries: &rt::Function<rt::Str, Entry>,
@@ -279,7 +279,7 @@ mod model {
             }
         }
 
-        /// `Replicas == 1..NumReplicas`, store.tla:13
+        /// `Replicas == 1..NumReplicas`, store.tla:12
         pub fn replicas(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(1, self.num_replicas)
         }
@@ -315,7 +315,7 @@ mod model {
             )
         }
 
-        /// `AllCommands == {CommandOf(client, number) : client \in Clients, number \in 1..Rounds}`, store.tla:38
+        /// `AllCommands == {CommandOf(client, number) : client \in Clients, number \in 1..Rounds}`, store.tla:37
         pub fn all_commands(&self) -> rt::Eval<rt::Set<Command>> {
             rt::map(
                 &rt::product((&self.clients()?, &rt::range(1, self.rounds)?)),
@@ -423,7 +423,7 @@ mod model {
 
     /// A client has one outstanding command at a time. It may resubmit that command, possibly to another replica.
     ///
-    /// Mapping macro `Wish`, store.tla:50. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Wish`, store.tla:49. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Wish`",
         label = "the parameter is mapped via `Wish`",
@@ -433,7 +433,7 @@ mod model {
 
     /// Passes an answer to its client. An answer that the client no longer waits for is dropped.
     ///
-    /// Mapping macro `Answer`, store.tla:70. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Answer`, store.tla:69. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Answer`",
         label = "the parameter is mapped via `Answer`",
@@ -441,7 +441,7 @@ mod model {
     )]
     pub trait Answer: rt::MappingMacro {}
 
-    /// Marker trait for the receiving end of the seam `agreement`, store.tla:136
+    /// Marker trait for the receiving end of the seam `agreement`, store.tla:135
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not an end of this version of the seam `agreement`",
         label = "the parameter is mapped via `Decided` of the seam",
@@ -451,7 +451,7 @@ mod model {
 
     impl<S: rt::Data, H: rt::Data> Decided for rt::Hears<8984006494377739587u64, S, H> {}
 
-    /// Marker trait for the sending end of the seam `agreement`, store.tla:136
+    /// Marker trait for the sending end of the seam `agreement`, store.tla:135
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not an end of this version of the seam `agreement`",
         label = "the parameter is mapped via `Asked` of the seam",
@@ -468,7 +468,7 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `serve`, store.tla:85
+            /// `serve`, store.tla:84
             Serve,
             Done,
         }
@@ -478,17 +478,17 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `applied = 0`, store.tla:83
+            /// `applied = 0`, store.tla:82
             pub applied: i64,
-            /// `entries = NoEntries`, store.tla:83
+            /// `entries = NoEntries`, store.tla:82
             pub entries: rt::Function<rt::Str, Entry>,
-            /// `sessions = NoSessions`, store.tla:83
+            /// `sessions = NoSessions`, store.tla:82
             pub sessions: rt::Function<i64, Session>,
         }
 
         /// A crash erases a replica's whole state. The replica rebuilds it by receiving all decisions again.
         ///
-        /// Archetype `Replica`, store.tla:82
+        /// Archetype `Replica`, store.tla:81
         pub struct Replica {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -545,7 +545,7 @@ mod model {
                 })
             }
 
-            /// `serve`, store.tla:85
+            /// `serve`, store.tla:84
             //   while (TRUE) {
             //     either {
             //       with (command = wish) {
@@ -624,7 +624,7 @@ mod model {
                     }
                     _ => {
                         let crash = self.crash.read(section, &())?;
-                        section.guard(crash, "crash", "store.tla:112:17")?;
+                        section.guard(crash, "crash", "store.tla:111:17")?;
                         self.state.applied = 0;
                         self.state.entries = self.constants.no_entries();
                         self.state.sessions = self.constants.no_sessions();
@@ -672,7 +672,7 @@ mod model {
             pub label: Label,
         }
 
-        /// Archetype `consensus`, store.tla:136
+        /// Archetype `consensus`, store.tla:135
         pub struct Consensus {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -841,7 +841,7 @@ mod model {
                 value: Command,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(false, "FALSE", "store.tla:65:14")?;
+                section.assert(false, "FALSE", "store.tla:64:14")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -865,7 +865,7 @@ mod model {
             ) -> rt::Step<AnswerRecord> {
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "store.tla:72:14")?;
+                section.assert(false, "FALSE", "store.tla:71:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -1008,7 +1008,7 @@ mod model {
                 value: bool,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(!value, "Crash(ref crashes)", "store.tla:134:23")?;
+                section.assert(!value, "Crash(ref crashes)", "store.tla:133:23")?;
                 variable = false;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
@@ -1036,13 +1036,13 @@ mod model {
         /// The model's global variables, held in memory.
         #[derive(Clone)]
         pub struct Variables {
-            /// `clients = [client \in Clients |-> [number |-> 0, waits |-> FALSE, version |-> 0, known |-> 0]]`, store.tla:119
+            /// `clients = [client \in Clients |-> [number |-> 0, waits |-> FALSE, version |-> 0, known |-> 0]]`, store.tla:118
             pub clients: rt::Shared<rt::Function<i64, Clients>>,
-            /// `crash = FALSE`, store.tla:120
+            /// `crash = FALSE`, store.tla:119
             pub crash: rt::Shared<bool>,
-            /// `crashes = Crashes`, store.tla:121
+            /// `crashes = Crashes`, store.tla:120
             pub crashes: rt::Shared<i64>,
-            /// `agreement = [Decided |-> {}, Asked |-> {}]`, store.tla:136
+            /// `agreement = [Decided |-> {}, Asked |-> {}]`, store.tla:135
             pub agreement: rt::Shared<Said>,
         }
 
