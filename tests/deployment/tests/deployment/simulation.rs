@@ -269,7 +269,7 @@ fn an_upgrade_to_other_archetypes_cannot_be_checked() {
     let mut simulation = Simulation::new(1);
     let cluster = simulation.deploy(&branches::deployment());
     let other = patrol::deployment().call_archive(|_| async { Ok(true) });
-    let mut layout = other.loopback(7100).unwrap();
+    let mut layout = other.loopback(7100).unwrap().data("patrol");
     layout.settings.is_new = true;
     simulation.upgrade_at(SECOND, "branch-3", move || other.run_node(&layout, "guard"));
     let run = simulation
