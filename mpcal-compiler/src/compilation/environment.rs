@@ -8,7 +8,6 @@ use super::{Compilation, QueryResult};
 use crate::back::pluscal::scope::FileScope;
 use crate::base::diagnostic::Diagnostics;
 use crate::ir::normal::Normal;
-#[cfg(feature = "interpret")]
 use crate::ir::resolved::Model;
 #[cfg(feature = "interpret")]
 use crate::ir::trees::CheckableModel;

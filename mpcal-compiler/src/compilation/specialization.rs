@@ -11,7 +11,6 @@ use crate::ir::resolved::{Argument, Process};
 use crate::ir::translated::RefArgument;
 use crate::ir::trees::Trees;
 use crate::middle::erase::erase_history;
-#[cfg(feature = "interpret")]
 use crate::middle::infer::TypedModel;
 use crate::middle::specialize::specialize;
 
