@@ -128,6 +128,7 @@ Read == "read"
     requests = [replica \in Replicas |-> [left |-> Additions, added |-> {}]];
     answers = [replica \in Replicas |-> {}];
     tick = FALSE;
+    crashesLeft \in {0, 1};
 
   fair process (replica2 \in Replicas)
   variables elements = {};
@@ -178,8 +179,69 @@ Read == "read"
 \* END PLUSCAL TRANSLATION
 *)
 
+\* BEGIN GENERATED CRASHES
+---- MODULE PlusCalTranslation ----
 \* BEGIN TRANSLATION
 \* END TRANSLATION
+====
+
+VARIABLES news, requests, answers, tick, crashesLeft, elements, pc
+
+vars == <<news, requests, answers, tick, crashesLeft, elements, pc>>
+
+ProcSet == Replicas
+
+Init ==
+  /\ news = [replica \in Replicas |-> {}]
+  /\ requests = [replica \in Replicas |-> [left |-> Additions, added |-> {}]]
+  /\ answers = [replica \in Replicas |-> {}]
+  /\ tick = FALSE
+  /\ crashesLeft \in {0, 1}
+  /\ elements = [self \in Replicas |-> {}]
+  /\ pc = [self \in ProcSet |-> "serve"]
+
+\* The processes that run on nodes.
+NodeProcesses == Replicas
+
+\* The variables, entries and inboxes that a node changes.
+NodeStores(node) == {}
+
+\* The parts that a node changes or reads.
+NodeUses(node) == {}
+
+\* One node changes a part that another uses.
+NodeShares(node, peer) ==
+  \E stored \in NodeStores(node), used \in NodeUses(peer) :
+    stored = used \/ stored = <<used[1]>> \/ used = <<stored[1]>>
+
+\* The smallest node that has the given processes.
+RECURSIVE NodeOf(_)
+NodeOf(node) ==
+  LET tied == {self \in NodeProcesses \ node : NodeShares(node, {self}) \/ NodeShares({self}, node)}
+  IN IF tied = {} THEN node ELSE NodeOf(node \cup tied)
+
+\* The nodes, each as the set of its processes.
+NodeLayout == {NodeOf({self}) : self \in NodeProcesses}
+
+\* A node crashes, and restarts with only its durable state.
+NodeCrash(node) ==
+  /\ crashesLeft # 0
+  /\ crashesLeft' = crashesLeft - 1
+  /\ UNCHANGED <<news, requests, answers, tick, elements, pc>>
+
+PlusCal == INSTANCE PlusCalTranslation
+serve(self) == PlusCal!replica2(self) /\ UNCHANGED pc
+replica2(self) == PlusCal!replica2(self) /\ UNCHANGED pc
+
+Next ==
+  \/ \E self \in Replicas : replica2(self)
+  \/ \E node \in NodeLayout : NodeCrash(node)
+
+Spec ==
+  /\ Init
+  /\ [][Next]_vars
+  /\ \A self \in Replicas : WF_vars(replica2(self))
+\* END GENERATED CRASHES
 
 \* A replica holds every element added locally, holds only elements added somewhere, and reports only elements that it
 \* holds.

@@ -130,6 +130,7 @@ CommandOf(number) == [kind |-> IF number % 2 = 0 THEN Put ELSE Get, key |-> "key
     wishes = Commands;
     told = [replica \in Replicas |-> <<>>];
     entries = [replica \in Replicas |-> NoEntries];
+    crashesLeft \in {0, 1};
 
   fair process (replica2 \in Replicas)
   variables clocks = [replica \in Replicas |-> 0]; waiting = [replica \in Replicas |-> <<>>];
@@ -208,8 +209,73 @@ CommandOf(number) == [kind |-> IF number % 2 = 0 THEN Put ELSE Get, key |-> "key
 \* END PLUSCAL TRANSLATION
 *)
 
+\* BEGIN GENERATED CRASHES
+---- MODULE PlusCalTranslation ----
 \* BEGIN TRANSLATION
 \* END TRANSLATION
+====
+
+VARIABLES network, wishes, told, entries, crashesLeft, clocks, waiting, pc
+
+vars ==
+  <<network, wishes, told, entries, crashesLeft, clocks, waiting, pc>>
+
+ProcSet == Replicas
+
+Init ==
+  /\ network = [to \in Replicas |-> <<>>]
+  /\ wishes = Commands
+  /\ told = [replica \in Replicas |-> <<>>]
+  /\ entries = [replica \in Replicas |-> NoEntries]
+  /\ crashesLeft \in {0, 1}
+  /\ clocks = [self \in Replicas |-> [replica \in Replicas |-> 0]]
+  /\ waiting = [self \in Replicas |-> [replica \in Replicas |-> <<>>]]
+  /\ pc = [self \in ProcSet |-> "serve"]
+
+\* The processes that run on nodes.
+NodeProcesses == Replicas
+
+\* The variables, entries and inboxes that a node changes.
+NodeStores(node) ==
+  (UNION {({<<"network", self>>} \cup {<<"entries", self>>}) : self \in (node \cap Replicas)})
+
+\* The parts that a node changes or reads.
+NodeUses(node) ==
+  (UNION {({<<"network", self>>} \cup {<<"entries", self>>}) : self \in (node \cap Replicas)})
+
+\* One node changes a part that another uses.
+NodeShares(node, peer) ==
+  \E stored \in NodeStores(node), used \in NodeUses(peer) :
+    stored = used \/ stored = <<used[1]>> \/ used = <<stored[1]>>
+
+\* The smallest node that has the given processes.
+RECURSIVE NodeOf(_)
+NodeOf(node) ==
+  LET tied == {self \in NodeProcesses \ node : NodeShares(node, {self}) \/ NodeShares({self}, node)}
+  IN IF tied = {} THEN node ELSE NodeOf(node \cup tied)
+
+\* The nodes, each as the set of its processes.
+NodeLayout == {NodeOf({self}) : self \in NodeProcesses}
+
+\* A node crashes, and restarts with only its durable state.
+NodeCrash(node) ==
+  /\ crashesLeft # 0
+  /\ crashesLeft' = crashesLeft - 1
+  /\ UNCHANGED <<network, wishes, told, entries, clocks, waiting, pc>>
+
+PlusCal == INSTANCE PlusCalTranslation
+serve(self) == PlusCal!replica2(self) /\ UNCHANGED pc
+replica2(self) == PlusCal!replica2(self) /\ UNCHANGED pc
+
+Next ==
+  \/ \E self \in Replicas : replica2(self)
+  \/ \E node \in NodeLayout : NodeCrash(node)
+
+Spec ==
+  /\ Init
+  /\ [][Next]_vars
+  /\ \A self \in Replicas : WF_vars(replica2(self))
+\* END GENERATED CRASHES
 
 \* All replicas apply the same commands in the same order, with the same results.
 SameOrder ==

@@ -147,6 +147,7 @@ Smallest(nodes) == CHOOSE node \in nodes : \A other \in nodes : node <= other
     wishes = Counts;
     told = {};
     count = [node \in Nodes |-> 0];
+    crashesLeft \in {0, 1};
 
   fair process (member \in Nodes)
   variables ticket = Nothing; promised = Nobody; waiting = {}; open = 0; agreed = TRUE;
@@ -295,8 +296,76 @@ Smallest(nodes) == CHOOSE node \in nodes : \A other \in nodes : node <= other
 \* END PLUSCAL TRANSLATION
 *)
 
+\* BEGIN GENERATED CRASHES
+---- MODULE PlusCalTranslation ----
 \* BEGIN TRANSLATION
 \* END TRANSLATION
+====
+
+VARIABLES network, wishes, told, count, crashesLeft, ticket, promised, waiting, open, agreed, pc
+
+vars ==
+  <<network, wishes, told, count, crashesLeft, ticket, promised, waiting, open, agreed, pc>>
+
+ProcSet == Nodes
+
+Init ==
+  /\ network = [node \in Nodes |-> <<>>]
+  /\ wishes = Counts
+  /\ told = {}
+  /\ count = [node \in Nodes |-> 0]
+  /\ crashesLeft \in {0, 1}
+  /\ ticket = [self \in Nodes |-> Nothing]
+  /\ promised = [self \in Nodes |-> Nobody]
+  /\ waiting = [self \in Nodes |-> {}]
+  /\ open = [self \in Nodes |-> 0]
+  /\ agreed = [self \in Nodes |-> TRUE]
+  /\ pc = [self \in ProcSet |-> "serve"]
+
+\* The processes that run on nodes.
+NodeProcesses == Nodes
+
+\* The variables, entries and inboxes that a node changes.
+NodeStores(node2) ==
+  (UNION {({<<"network", self>>} \cup {<<"count", self>>}) : self \in (node2 \cap Nodes)})
+
+\* The parts that a node changes or reads.
+NodeUses(node2) ==
+  (UNION {({<<"network", self>>} \cup {<<"count", self>>}) : self \in (node2 \cap Nodes)})
+
+\* One node changes a part that another uses.
+NodeShares(node2, peer) ==
+  \E stored \in NodeStores(node2), used \in NodeUses(peer) :
+    stored = used \/ stored = <<used[1]>> \/ used = <<stored[1]>>
+
+\* The smallest node that has the given processes.
+RECURSIVE NodeOf(_)
+NodeOf(node2) ==
+  LET tied == {self \in NodeProcesses \ node2 : NodeShares(node2, {self}) \/ NodeShares({self}, node2)}
+  IN IF tied = {} THEN node2 ELSE NodeOf(node2 \cup tied)
+
+\* The nodes, each as the set of its processes.
+NodeLayout == {NodeOf({self}) : self \in NodeProcesses}
+
+\* A node crashes, and restarts with only its durable state.
+NodeCrash(node2) ==
+  /\ crashesLeft # 0
+  /\ crashesLeft' = crashesLeft - 1
+  /\ UNCHANGED <<network, wishes, told, count, ticket, promised, waiting, open, agreed, pc>>
+
+PlusCal == INSTANCE PlusCalTranslation
+serve(self) == PlusCal!member(self) /\ UNCHANGED pc
+member(self) == PlusCal!member(self) /\ UNCHANGED pc
+
+Next ==
+  \/ \E self \in Nodes : member(self)
+  \/ \E node2 \in NodeLayout : NodeCrash(node2)
+
+Spec ==
+  /\ Init
+  /\ [][Next]_vars
+  /\ \A self \in Nodes : WF_vars(member(self))
+\* END GENERATED CRASHES
 
 \* Users receive consecutive numbers, no matter which node they ask.
 NextNumber == {reply.number : reply \in told} = 1..Cardinality(told)
