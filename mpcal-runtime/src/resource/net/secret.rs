@@ -34,7 +34,7 @@ pub struct Secret {
     epoch: u64,
     /// `true` if the node has no secret, and this value only carries `accepted`.
     is_placeholder: bool,
-    /// The credentials that the node also accepts. They are here because `MailboxConfig` cannot gain a field. The
+    /// The credentials that the node also accepts. They are here so that a copy of the secret carries them. The
     /// wrapper keeps `Secret` unwind safe, which holds because a reload replaces a certificate in one assignment.
     accepted: Option<Arc<AssertUnwindSafe<AcceptedCredentials>>>,
     /// `true` if the peers that `accepted` describes use TLS, which datagrams lack.

@@ -16,8 +16,7 @@ use crate::host::Gate;
 use crate::resource::net::wire5::is_wire_5_allowed;
 use crate::wal::Outline;
 
-/// The entry of [`MailboxConfig::compatible`] that stands for nodes of wire version 5. `MailboxConfig` cannot gain a
-/// field, because programs construct it with struct literals.
+/// The entry of [`MailboxConfig::compatible`] that stands for nodes of wire version 5.
 const WIRE_5: u64 = u64::from_be_bytes(*b"wire v5.");
 
 /// The reason for refusing a node of wire version 5. That node logs only the first 200 characters.
