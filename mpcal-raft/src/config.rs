@@ -22,6 +22,7 @@ pub struct Config {
     addresses: Vec<(u64, String)>,
     founders: Vec<u64>,
     assumes_new: bool,
+    is_first_start: bool,
     election_timeout: Duration,
     request_timeout: Duration,
     snapshot_bytes: u32,
@@ -44,7 +45,10 @@ pub(crate) struct Settings {
     pub directory: PathBuf,
     pub addresses: BTreeMap<i64, Address>,
     pub founders: Vec<u64>,
+    /// `true` if a group without data is new.
     pub assumes_new: bool,
+    /// `true` if no group may have data from an earlier start.
+    pub is_first_start: bool,
     pub election_timeout: Duration,
     pub request_timeout: Duration,
     pub snapshot_bytes: i64,
@@ -61,6 +65,7 @@ impl Config {
             addresses: Vec::new(),
             founders: vec![1],
             assumes_new: false,
+            is_first_start: false,
             election_timeout: Duration::from_millis(500),
             request_timeout: Duration::from_secs(10),
             snapshot_bytes: 8 << 20,
@@ -102,12 +107,20 @@ impl Config {
         }
     }
 
-    /// States that this node has never run the groups of which it has no data, so that it founds them without waiting
+    /// States that this node has never run, so that it founds its groups without waiting
     /// for founders that are down. Each founder of the majority that runs needs this. The others can join later.
     ///
-    /// Set it for one start only, such as from a flag. **If a majority is wiped and starts with this setting, it founds
-    /// a second, empty group** while the members with data are down. A founder that answers with data still prevents that.
+    /// Set it for one start only, such as from a flag: a replica that has data from an earlier start refuses it. **If a
+    /// majority is wiped and starts with this setting, it founds a second, empty group** while the members with data are
+    /// down. To add a group to running nodes while one is down, use [`Node::replica_among`](crate::Node::replica_among).
     pub fn assume_new(mut self) -> Self {
+        self.is_first_start = true;
+        self.assume_intact()
+    }
+
+    /// States that this node has lost no data, which the caller knows from elsewhere. Unlike
+    /// [`assume_new`](Self::assume_new), this holds for any number of starts.
+    pub(crate) fn assume_intact(mut self) -> Self {
         self.assumes_new = true;
         self
     }
@@ -221,6 +234,7 @@ impl Config {
             addresses,
             founders: self.founders.clone(),
             assumes_new: self.assumes_new,
+            is_first_start: self.is_first_start,
             election_timeout,
             request_timeout: self.request_timeout,
             snapshot_bytes: self.snapshot_bytes.into(),

@@ -13,7 +13,7 @@ mod restored;
 mod server;
 mod status;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::future::Future;
 use std::sync::{Arc, Weak};
@@ -66,6 +66,8 @@ struct RunningNode {
     pool: BlockingPool,
     transport: Option<Arc<Transport>>,
     groups: BTreeMap<String, StartedGroup>,
+    /// The groups that had no data when this run first started them, if it is declared to be the node's first.
+    new_groups: BTreeSet<String>,
     watched: Arc<WatchedGroups>,
     tasks: JoinSet<()>,
 }
@@ -119,6 +121,7 @@ impl Node {
             pool,
             transport,
             groups: BTreeMap::new(),
+            new_groups: BTreeSet::new(),
             watched,
             tasks,
         };
@@ -185,6 +188,7 @@ impl Node {
         let running = running.as_mut().ok_or(Error::ShutDown)?;
         let group = running.open_group(name).await?;
         group.check_evidence().await?;
+        running.check_first_start(&group)?;
         running.check_original(&group).await?;
 
         let applier = Applier::open(&group, backend).await?;
@@ -253,6 +257,24 @@ impl RunningNode {
     async fn open_group(&mut self, name: &str) -> Result<Arc<Group>> {
         self.release(name).await?;
         Group::open(name, &self.settings, &self.wal, &self.pool).await
+    }
+
+    /// Fails if the node is declared new, but has run `group` before. The setting thus cannot stay in a program, where it
+    /// would let a wiped majority found a second group.
+    fn check_first_start(&mut self, group: &Group) -> Result<()> {
+        if !self.settings.is_first_start || self.new_groups.contains(&group.name) {
+            return Ok(());
+        }
+        if !group.storage.is_empty() {
+            return Err(Error::Invalid(format!(
+                "`Config::assume_new` is for a node's first start, but {} has data of the group `{}`: start without it",
+                self.settings.directory.display(),
+                group.name
+            )));
+        }
+
+        self.new_groups.insert(group.name.clone());
+        Ok(())
     }
 
     /// Fails if the peers' messages for this node reach another process with the same data.

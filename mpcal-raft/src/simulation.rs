@@ -279,7 +279,7 @@ async fn start<P: StateMachine>(id: u64) -> Result<Replica<P>> {
 
     // No simulated disk is wiped, and founding without a node that is down makes for more varied runs.
     let config = Config::member(id, "data", founders)
-        .assume_new()
+        .assume_intact()
         .snapshot_after(1024)
         .request_timeout(Duration::from_secs(3600));
     Replica::start(config).await

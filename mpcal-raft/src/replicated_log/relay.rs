@@ -131,7 +131,7 @@ impl Relay {
         // The node has established that its own log is not lost, so that log can vouch for the Raft server's.
         // A log of release 0.1.5 lacks the note, but may have a read position.
         if !self.notes.has_joined.load() && self.recovered.read == 0 {
-            config = config.assume_new();
+            config = config.assume_intact();
         }
         if self.notes.inherited_count.load() != UNKNOWN_COUNT {
             return Ok(Replica::start(config).await?);

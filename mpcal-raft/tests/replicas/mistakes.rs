@@ -460,6 +460,23 @@ fn a_late_founder_joins_a_group_that_was_founded_without_it() {
 }
 
 #[test]
+fn a_node_is_new_for_one_start_only() {
+    simulate(|| async {
+        let start = || Replica::<Journal>::start(Config::single("data").assume_new());
+        let replica = start().await?;
+        append(&replica, 1).await;
+
+        replica.node().stop_group("default").await?;
+        let replica = replica.node().replica::<Journal>("default").await?;
+        assert_eq!(length(&replica).await, 1);
+
+        stop([replica]).await;
+        assert_fails(start().await, "is for a node's first start");
+        Ok::<_, Error>(())
+    });
+}
+
+#[test]
 fn an_old_cluster_does_not_halt_a_single_node_with_a_reused_id_and_address() {
     simulate(|| async {
         stop(found().await?).await;

@@ -121,18 +121,19 @@ fn a_founder_that_never_started_blocks_no_encoding_and_no_demotion() {
     simulate(|| async {
         let founder = |id: u64| {
             let founders = (1..=4).map(|id| (id, address(id)));
-            start(Config::member(id, id.to_string(), founders).assume_new())
+            Config::member(id, id.to_string(), founders)
         };
-        let one = founder(1).await?;
-        let _others = [founder(2).await?, founder(3).await?];
+        let found = |id| start(founder(id).assume_new());
+        let one = found(1).await?;
+        let _others = [found(2).await?, found(3).await?];
         one.propose(Some(None)).await?;
         one.snapshot().await?;
 
         stop([one]).await;
-        let one = founder(1).await?;
+        let one = start(founder(1)).await?;
         one.demote(3).await?;
 
-        let four = founder(4).await?;
+        let four = start(founder(4)).await?;
         assert_eq!(four.read(|limit| limit.0).await?, Some(None));
         four.propose(Some(None)).await?;
         Ok::<_, Error>(())
