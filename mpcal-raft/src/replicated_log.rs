@@ -88,6 +88,7 @@ impl<R: Data, W: Data> LibraryResource for ReplicatedLog<R, W> {
             types: EntryTypes::of::<R, W>(),
             obstacle,
             notes: ReplacementNotes::open(&wal, &name)?,
+            may_follow_loss: context.may_follow_loss(),
             name,
             id: context.id().to_string(),
             members,

@@ -54,6 +54,8 @@ pub(super) struct Relay {
     /// also counts the appends of the replica's predecessors.
     pub recovered: Cursor,
     pub notes: ReplacementNotes,
+    /// `true` if the node's write-ahead log may replace a lost one.
+    pub may_follow_loss: bool,
     pub reader: LogReader,
     pub types: EntryTypes,
     /// The reason why the replica does not read on, for the node's status.
@@ -128,7 +130,12 @@ impl Relay {
 
     /// Starts the Raft server. The replacement of a lost replica also waits until its donor has admitted it.
     async fn join(&self, mut config: Config) -> Result<Replica<Backlog>> {
-        // The node has established that its own log is not lost, so that log can vouch for the Raft server's.
+        // The replica may have joined its group with the lost log.
+        if self.may_follow_loss {
+            self.notes.store_joined().await?;
+        }
+
+        // Otherwise the node has established that its own log is not lost, so that log can vouch for the Raft server's.
         // A log of release 0.1.5 lacks the note, but may have a read position.
         if !self.notes.has_joined.load() && self.recovered.read == 0 {
             config = config.assume_intact();

@@ -29,7 +29,7 @@ pub(super) struct ReplacementNotes {
     /// The replicas that were seeded from this one and do not vote yet, each with its read position, and with `true`
     /// once its predecessor has been removed.
     pub seeded: Durable<Function<Str, (i64, bool)>>,
-    /// `true` once the replica has reached its group. Without data, its Raft server is then known not to be new.
+    /// `true` once the replica may have reached its group. Without data, its Raft server then does not count as new.
     pub has_joined: Durable<bool>,
 }
 

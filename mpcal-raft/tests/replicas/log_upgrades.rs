@@ -45,7 +45,8 @@ macro_rules! start {
         let mut cluster = deployment.loopback(7000)?.data($data);
         cluster.settings.accept_other_versions = true;
         cluster.settings.lost_data = Some(mpcal_runtime::deploy::LostData::Continue);
-        cluster.settings.mailboxes.secret = Some(mpcal_raft::Secret::new("a secret of the tellers"));
+        cluster.settings.mailboxes.secret =
+            Some(mpcal_raft::Secret::new("a secret of the tellers"));
         for (port, node) in (7000..).zip(&mut cluster.nodes) {
             node.address = format!("10.0.0.1:{port}").parse()?;
         }
@@ -111,6 +112,25 @@ async fn add_a_field() -> Result<(), BoxError> {
 #[test]
 fn an_entry_is_converted_or_waits_for_the_upgrade() {
     simulate(add_a_field);
+}
+
+async fn wipe_a_majority() -> Result<(), BoxError> {
+    let tellers = [start!(tally, 1), start!(tally, 2), start!(tally, 3)];
+    tellers[0].deposit(1).await;
+    for teller in tellers {
+        teller.stop().await;
+    }
+
+    let [first, second] = [start!(tally, 1, "empty"), start!(tally, 2, "empty")];
+    first.deposit(2).await;
+    host::sleep(Duration::from_secs(10)).await;
+    assert_eq!([first.total.load(), second.total.load()], [0, 0]);
+    Ok(())
+}
+
+#[test]
+fn wiped_replicas_found_no_second_log_although_their_nodes_continue() {
+    simulate(wipe_a_majority);
 }
 
 async fn change_the_reader() -> Result<(), BoxError> {

@@ -141,6 +141,14 @@ impl<'n> ResourceContext<'n> {
         LibraryFiles::of(self.core).expect_log(self.directory(), snapshots)
     }
 
+    /// Returns `true` if the node's log may replace a lost one: the operator accepts a loss at this start, or the cluster
+    /// tolerates losses and the operator has not declared the node new.
+    #[must_use]
+    pub fn may_follow_loss(&self) -> bool {
+        let settings = &self.core.cluster.settings;
+        !settings.accept_loss.is_empty() || (settings.tolerates_loss() && !settings.is_new)
+    }
+
     /// Returns the cluster's settings for this resource.
     #[must_use]
     pub fn settings(&self) -> ResourceSettings {
