@@ -326,7 +326,7 @@ impl<M: Wiring> Deployment<M> {
     /// Starts the node `name` of `cluster`. It recovers from its log, and reconnects to its peers as they come up.
     ///
     /// Start the nodes concurrently, because this can wait for them. A node with an empty directory waits until each peer
-    /// has confirmed that it is [new](Settings::is_new). If a crash has left a write to a
+    /// that may keep a log has confirmed that it is [new](Settings::is_new). If a crash has left a write to a
     /// [replicated](BindContext::replicated) variable in doubt, the node waits for a majority of that variable's nodes.
     ///
     /// # Errors

@@ -123,7 +123,7 @@ pub struct Settings {
 pub enum LostData {
     /// The node fails, and its peers refuse it, until the operator restores its log or
     /// [accepts the loss](Settings::accept_loss). A node with an empty directory therefore takes no step until each peer
-    /// has confirmed that it is [new](Settings::is_new).
+    /// that may keep a log has confirmed that it is [new](Settings::is_new).
     Stop,
     /// The node warns once, and continues from its initial values. Check the model with `verify --lost-disks` first.
     Continue,

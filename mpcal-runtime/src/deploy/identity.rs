@@ -4,7 +4,7 @@
 //! remembers the [lineage] of the log, as far as it has seen it. Two nodes [compare](protocol) their memories before any
 //! mailbox connects them, and a starting node does so with the peers that it can reach before it takes a step.
 //!
-//! A node with a new log [waits](first_start) for all its peers, which may remember another. The log also has a [record] of the
+//! A node with a new log [waits](first_start) for the peers that may remember another. The log also has a [record] of the
 //! node's constants and processes, whose [changes] the operator must accept.
 //!
 //! Members of open sets have [disk identities](super::membership) instead, and a [simpler comparison](members).
@@ -105,7 +105,7 @@ pub(super) fn guard(core: &Arc<NodeCore>, port: &Channels) -> Result<()> {
 
 /// Records the start of this run, and compares the log with the memories of the reachable peers. Later calls do nothing.
 ///
-/// A new log waits for all peers, for at most `limit`. The log must not be paused. One that is
+/// A new log waits for the peers with logs, for at most `limit`. The log must not be paused. One that is
 /// not open yet is [late](late_log).
 pub(super) async fn establish(core: &NodeCore, limit: Option<Duration>) -> Result<()> {
     let gatekeeper = core.resources.lock().gatekeeper.clone();
@@ -221,24 +221,45 @@ fn expect_log(log: u64) -> Sighting {
     }
 }
 
-/// Waits until all peers have confirmed that the node is new, or one has found a loss. Fails after `limit`, or if a process
-/// has run on another node.
+/// Waits until all peers that may keep a log have confirmed that the node is new, or one has found a loss. Fails after
+/// `limit`, or if a process has run on another node.
 async fn await_confirmation(
     core: &NodeCore,
     gatekeeper: &Arc<Gatekeeper>,
     limit: Option<Duration>,
 ) -> Result<()> {
-    let mut peers = core.plan.fixed_nodes(&core.cluster.nodes, &core.placement);
-    peers.retain(|node| node.name != core.spec().name);
-    first_start::await_peers(core, gatekeeper, &peers, limit).await?;
+    let (with_logs, others) = peers_by_log(core);
+    let ids = changes::stateful_processes(core);
+    let mut hosts = first_start::await_peers(core, gatekeeper, &with_logs, &ids, limit).await?;
 
     let has_failed = gatekeeper.state.lock().failure.is_some();
     if has_failed {
         return Ok(());
     }
-    let ids = changes::stateful_processes(core);
-    let hosts = gatekeeper.find_hosts(&peers, &ids).await;
-    changes::check_hosts(core, &hosts)
+
+    // A peer without durable state in this cluster file may still run a process under an earlier one.
+    let mut questions = Vec::new();
+    for peer in &others {
+        questions.push(gatekeeper.ask_for_hosts(peer, &ids, CONNECT_LIMIT));
+    }
+    let answers = join_all(questions).await;
+    hosts.extend(answers.into_iter().flatten().flatten());
+
+    hosts.retain(|(_, host)| *host != core.spec().name);
+    changes::check_hosts(core, &BTreeMap::from_iter(hosts))
+}
+
+/// Returns the other fixed nodes that may keep a log, and those that keep none.
+fn peers_by_log(core: &NodeCore) -> (Vec<NodeSpec>, Vec<NodeSpec>) {
+    let nodes = &core.cluster.nodes;
+    let with_logs = core.plan.nodes_with_logs(&core.placement, nodes.len());
+    let names: BTreeSet<&String> = with_logs.iter().map(|node| &nodes[*node].name).collect();
+
+    let mut peers = core.plan.fixed_nodes(nodes, &core.placement);
+    peers.retain(|node| node.name != core.spec().name);
+    peers
+        .into_iter()
+        .partition(|node| names.contains(&node.name))
 }
 
 /// Returns the peers that may know this log.

@@ -1,6 +1,8 @@
 //! Starts of generated nodes on an empty directory, and on a log that was written with other constants or processes.
 
+use std::io;
 use std::marker::PhantomData;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,6 +11,8 @@ use mpcal_runtime::deploy::{Cluster, Deployment, LostData, NodeSpec, Result, Run
 use mpcal_runtime::value::{Data, Eval, Value};
 use mpcal_runtime::{Identity, MappingMacro, Model, Spawn, VisitVariables};
 use mpcal_test_support::free_address;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{sleep, timeout};
 
 use crate::by_hand::archetype;
@@ -172,10 +176,10 @@ async fn new_nodes_confirm_each_other_in_any_order() {
         site.start(name).await.unwrap()
     };
 
+    // No node waits for `d`, which keeps no log.
     tokio::join!(
         start_after("c", Duration::ZERO),
         start_after("a", PATIENCE / 3),
-        start_after("d", PATIENCE / 2),
         start_after("b", PATIENCE)
     );
 }
@@ -352,11 +356,52 @@ async fn a_process_that_moves_while_its_node_runs_has_lost_its_state() {
 }
 
 #[tokio::test]
-async fn a_new_log_waits_for_a_peer_that_has_had_durable_state() {
+async fn a_peer_with_the_old_layout_reveals_a_process_that_has_moved() {
     let mut site = Site::used().await;
     let _peers = site.start_together(["a", "c"]).await;
 
     site.cluster.nodes[1].processes = vec![Value::Int(3)];
     site.cluster.nodes[3].processes = vec![Value::Int(1)];
-    site.assert_waits("d").await;
+    let error = site.refusal("d").await;
+    assert!(error.contains("`1`, which last ran on `b`"), "{error}");
+}
+
+/// Forwards a connection to `node`, unless it asks where processes have run. That one gets no answer.
+async fn forward_all_but_hosts(mut inbound: TcpStream, node: SocketAddr) -> io::Result<()> {
+    // The header has four magic bytes, the length of the channel's name, and the name.
+    let mut start = [0_u8; 5];
+    inbound.read_exact(&mut start).await?;
+    let mut channel = vec![0_u8; usize::from(start[4])];
+    inbound.read_exact(&mut channel).await?;
+    if channel == b"mpcal.hosts" {
+        sleep(LIMIT).await;
+        return Ok(());
+    }
+
+    let mut outbound = TcpStream::connect(node).await?;
+    outbound.write_all(&start).await?;
+    outbound.write_all(&channel).await?;
+    tokio::io::copy_bidirectional(&mut inbound, &mut outbound).await?;
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_peer_that_does_not_say_where_processes_have_run_confirms_nothing() {
+    let mut site = Site::new();
+    site.cluster.settings.mailboxes.handshake_timeout = PATIENCE / 4;
+
+    let listen = free_address();
+    site.cluster.nodes[1].listen = Some(listen);
+    let address = site.cluster.nodes[1].address.socket_addr().unwrap();
+    let proxy = TcpListener::bind(address).await.unwrap();
+    tokio::spawn(async move {
+        while let Ok((inbound, _)) = proxy.accept().await {
+            tokio::spawn(forward_all_but_hosts(inbound, listen));
+        }
+    });
+
+    site.cluster.settings.is_new = true;
+    let _peers = site.start_together(["b", "c"]).await;
+    site.cluster.settings.is_new = false;
+    site.assert_waits("a").await;
 }

@@ -1,25 +1,27 @@
 //! The first start on an empty directory, which a node cannot tell from the loss of its disk.
 //!
-//! Any one peer may be the only one that remembers an earlier log, so a majority is not enough. Even a peer
-//! without durable state may have had some under an earlier cluster file, so the node waits for every fixed node.
+//! Any one peer may be the only one that remembers an earlier log, so a majority is not enough: the node waits for every
+//! peer that may keep a log. Any other peer forgets all when it stops, and may run only now and then.
 //!
 //! It answers exchanges meanwhile, so nodes that are all new confirm each other in any order. Its
 //! [record](super::record) says that the log is new until the wait has ended, so a restart repeats the wait.
 
-use std::collections::BTreeMap;
-use std::future::pending;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::{join, join_all};
+use futures_util::future::join_all;
 use parking_lot::Mutex;
 
-use super::gatekeeper::{Gatekeeper, State};
+use super::gatekeeper::Gatekeeper;
+use super::hosts::Hosts;
 use super::protocol::Refusal;
 use crate::deploy::cluster::NodeSpec;
 use crate::deploy::error::{Error, Result, list};
 use crate::deploy::node::NodeCore;
 use crate::host::{self, log_warning};
+use crate::resource::Control;
+use crate::value::Value;
 
 /// The first delay before a peer is called again. It doubles up to [`MAX_RETRY`].
 const FIRST_RETRY: Duration = Duration::from_millis(50);
@@ -52,37 +54,78 @@ pub(in crate::deploy) fn needs_confirmation(core: &NodeCore) -> bool {
     core.record().is_new() && !core.cluster.settings.is_new
 }
 
-/// Waits until each of the `peers` has found no loss in this node's log, or one has found a loss. Fails after `limit`.
+/// The peers that a new node still waits for.
+struct Awaited {
+    names: Mutex<BTreeSet<String>>,
+    /// The latest reason why each of them has refused the node.
+    refusals: Mutex<BTreeMap<String, String>>,
+}
+
+impl Awaited {
+    /// Returns the names of the peers, and the reason why one of them refuses the node.
+    fn describe(&self) -> (Vec<String>, Option<String>) {
+        let names = Vec::from_iter(self.names.lock().iter().cloned());
+        let refusals = self.refusals.lock();
+        let refusal = names.iter().find_map(|name| refusals.get(name).cloned());
+        (names, refusal)
+    }
+}
+
+/// Waits until each of the `peers` has found no loss in this node's log, and returns the nodes on which they have seen the
+/// processes `ids`. Returns an empty list as soon as a peer has found a loss. Fails after `limit`.
 pub(super) async fn await_peers(
     core: &NodeCore,
     gatekeeper: &Arc<Gatekeeper>,
     peers: &[NodeSpec],
+    ids: &[Value],
     limit: Option<Duration>,
-) -> Result<()> {
-    let awaited = |state: &State| -> Vec<String> {
-        let names = peers.iter().map(|peer| &peer.name);
-        let awaited = names.filter(|name| !state.consulted.contains(*name));
-        awaited.cloned().collect()
+) -> Result<Hosts> {
+    let awaited = Awaited {
+        names: Mutex::new(peers.iter().map(|peer| peer.name.clone()).collect()),
+        refusals: Mutex::default(),
     };
-    let has_ended = |state: &State| state.failure.is_some() || awaited(state).is_empty();
-
-    let refusals = Mutex::new(BTreeMap::new());
-    let calls = peers
-        .iter()
-        .map(|peer| call_until_consulted(gatekeeper, peer, &refusals));
-    let describe = || {
-        let names = awaited(&gatekeeper.state.lock());
-        let refusals = refusals.lock();
-        let refusal = names.iter().find_map(|name| refusals.get(name).cloned());
-        (names, refusal)
-    };
+    let mut confirmations = Vec::new();
+    for peer in peers {
+        confirmations.push(await_peer(gatekeeper, peer, ids, &awaited));
+    }
+    let describe = || awaited.describe();
 
     tokio::select! {
         biased;
-        () = gatekeeper.wait_until(has_ended) => Ok(()),
+        () = gatekeeper.wait_until(|state| state.failure.is_some()) => Ok(Hosts::new()),
+        answers = join_all(confirmations) => Ok(answers.concat()),
         error = report_wait(core, limit, describe) => Err(error),
-        (_, never) = join(join_all(calls), pending()) => never,
     }
+}
+
+/// Waits until `peer` has found no loss in this node's log, and returns the nodes on which it has seen the processes `ids`.
+async fn await_peer(
+    gatekeeper: &Arc<Gatekeeper>,
+    peer: &NodeSpec,
+    ids: &[Value],
+    awaited: &Awaited,
+) -> Hosts {
+    tokio::select! {
+        biased;
+        () = gatekeeper.wait_until(|state| state.consulted.contains(&peer.name)) => {}
+        () = call_until_consulted(gatekeeper, peer, &awaited.refusals) => {}
+    }
+
+    let mut delay = FIRST_RETRY;
+    let hosts = loop {
+        let asked = gatekeeper.ask_for_hosts(peer, ids, gatekeeper.config.handshake_timeout);
+        match asked.await {
+            Ok(hosts) => break hosts,
+            // Release 0.1.5 closes the channel.
+            Err(error) if Control::is_closed_by_peer(&error) => break Hosts::new(),
+            Err(_) => {}
+        }
+
+        host::sleep(delay).await;
+        delay = MAX_RETRY.min(2 * delay);
+    };
+    awaited.names.lock().remove(&peer.name);
+    hosts
 }
 
 /// Calls `peer` until an exchange succeeds in either direction. Keeps the peer's latest reason to refuse in `refusals`.

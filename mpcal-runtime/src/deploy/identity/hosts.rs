@@ -3,11 +3,9 @@
 //! In an [exchange](super::protocol), a peer knows this node's processes only from its own cluster file, which may be
 //! older. Here the node names them itself. This has a channel of its own, which a node of release 0.1.5 closes.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
-
-use futures_util::future::join_all;
+use std::time::Duration;
 
 use super::gatekeeper::Gatekeeper;
 use super::lineage::NO_LOG;
@@ -20,28 +18,19 @@ use crate::value::Value;
 pub(super) const CHANNEL: &str = "mpcal.hosts";
 
 /// The ids of processes, each with the name of a node that has run it.
-type Hosts = Vec<(Value, String)>;
+pub(super) type Hosts = Vec<(Value, String)>;
 
 impl Gatekeeper {
-    /// Returns the other node on which one of the `peers` has last seen each of the processes `ids`.
-    pub(super) async fn find_hosts(
+    /// Returns the nodes on which `peer` has last seen the processes `ids`. Its host has `connect_limit` to accept the
+    /// connection.
+    pub(super) async fn ask_for_hosts(
         &self,
-        peers: &[NodeSpec],
+        peer: &NodeSpec,
         ids: &[Value],
-    ) -> BTreeMap<Value, String> {
-        let answers = join_all(peers.iter().map(|peer| self.ask_for_hosts(peer, ids))).await;
-
-        // Each peer has just confirmed this node, so one that does not answer has the earlier release or has ended.
-        let mut hosts = BTreeMap::new();
-        for answer in answers.into_iter().flatten() {
-            hosts.extend(answer);
-        }
-        hosts.retain(|_, host: &mut String| *host != self.own.name);
-        hosts
-    }
-
-    async fn ask_for_hosts(&self, peer: &NodeSpec, ids: &[Value]) -> io::Result<Hosts> {
-        let mut control = Control::connect(&peer.address.channel(CHANNEL), &self.config).await?;
+        connect_limit: Duration,
+    ) -> io::Result<Hosts> {
+        let address = peer.address.channel(CHANNEL);
+        let mut control = Control::connect_within(&address, connect_limit, &self.config).await?;
         control.send(&(&self.own.model, ids)).await?;
         host::timeout(self.config.handshake_timeout, control.receive::<Hosts>()).await?
     }
