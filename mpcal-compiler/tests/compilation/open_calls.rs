@@ -25,9 +25,18 @@ EXTENDS Naturals, Sequences, TLC
 }
 
 #[test]
-fn a_relay_stores_its_open_calls_unless_it_tests_the_answer() {
+fn a_relay_stores_its_open_calls_unless_it_compares_the_answer_with_the_request() {
     assert!(stores_open_calls(
         "{ ask: while (TRUE) { net[2] := requests; answer: replies := net[self]; }; }"
+    ));
+    assert!(stores_open_calls(
+        "{
+          ask: while (TRUE) {
+            net[2] := requests;
+          answer:
+            with (m = net[self]) { if (m > 0) { replies := TRUE; } else { replies := FALSE; }; };
+          };
+        }"
     ));
     assert!(!stores_open_calls(
         "variables asked = 0; {

@@ -18,7 +18,7 @@ use crate::front::configuration::configure;
 use crate::ir::requests::overlap;
 use crate::ir::resolved::Standard;
 use crate::ir::standard::Kind;
-use crate::ir::storage::{Delivery, ProcessStorage};
+use crate::ir::storage::ProcessStorage;
 use crate::ir::trees::Trees;
 use crate::ir::types::Type;
 use crate::middle::infer::TypedModel;
@@ -96,7 +96,7 @@ impl Compilation {
 struct Suspect {
     /// `true` if a crash can make the process forget a request, which the search does not explore.
     may_forget: bool,
-    /// `true` if a restart forgets a request whose answer a durable link still delivers.
+    /// `true` if a restart forgets a request whose answer a link may still deliver.
     has_stale_answer: bool,
     /// A reply that is computed from a stored earlier request.
     certain_reply: Option<Span>,
@@ -119,12 +119,10 @@ fn suspects(Trees { model, normal }: &Trees, has_crashes: bool) -> BTreeMap<usiz
             continue;
         }
 
-        let reads_durable_link = storage.parameters.iter().any(|parameter| {
-            parameter.delivery() == Some(Delivery::Durable) && parameter.is_read()
-        });
         let suspect = Suspect {
             may_forget,
-            has_stale_answer: may_restart && is_possible && reads_durable_link,
+            has_stale_answer: may_restart
+                && overlap::stale_answer(model, normal, &storage).is_some(),
             certain_reply: late
                 .filter(|reply| reply.is_certain)
                 .map(|reply| reply.span),

@@ -12,13 +12,24 @@ use crate::ir::normal::{Block, End, Jump, Normal, Step};
 use crate::ir::resolved::dependencies::referenced_operators;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, ProcedureId, VariableId};
 use crate::ir::standard::Kind;
-use crate::ir::storage::ProcessStorage;
+use crate::ir::storage::{Delivery, ProcessStorage};
 
 /// A reply without a `requestId` that the process may write while an earlier request is unanswered.
 pub(crate) struct LateReply {
     pub(crate) span: Span,
     /// `true` if the reply is computed from a stored earlier request. Otherwise it may be a mere notification.
     pub(crate) is_certain: bool,
+    /// The link that the process has read since its last request.
+    answer: Option<AnswerLink>,
+}
+
+/// The kind of link from which a process reads the answer to a request.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum AnswerLink {
+    /// An answer may arrive after a restart, or be lost.
+    Volatile,
+    /// Every answer arrives, even after a restart.
+    Durable,
 }
 
 /// Returns a late reply of a process that has one `Requests` and one `Replies`, preferably a certain one.
@@ -27,7 +38,10 @@ pub(crate) fn find(
     normal: &Normal,
     storage: &ProcessStorage<'_>,
 ) -> Option<LateReply> {
-    search(model, normal, storage, true, false)
+    let found = search(model, normal, storage, true, false)?;
+    found
+        .into_iter()
+        .min_by_key(|reply| (!reply.is_certain, reply.span.start))
 }
 
 /// Returns `true` if some path, whatever its conditions, may reply without an id while an earlier request is
@@ -38,62 +52,67 @@ pub(crate) fn is_possible(
     storage: &ProcessStorage<'_>,
     may_restart: bool,
 ) -> bool {
-    search(model, normal, storage, false, may_restart).is_some()
+    search(model, normal, storage, false, may_restart).is_some_and(|found| !found.is_empty())
 }
 
-/// The sources of a process's replies that can outlive a crash.
-#[derive(Clone, Copy, Default)]
-pub(crate) struct ReplySources {
-    /// `true` if a reply may depend on a request that the process has stored in a variable.
-    pub(crate) has_stored_request: bool,
-    /// `true` if a reply depends on a message from a link, and no condition does. The process then cannot tell an old
-    /// answer from a new one.
-    pub(crate) has_untested_message: bool,
-}
-
-/// Returns the sources of the replies of a process that has one `Requests` and one `Replies`.
-pub(crate) fn reply_sources(
+/// Returns the link from which a restarted process may take the answer to a forgotten request for that to a new one.
+///
+/// That needs a reply without an id after a read of a link. Returns `None` if a condition compares a message with a request
+/// or with durable state, such as a sequence number, because the process can then recognize an old answer.
+pub(crate) fn stale_answer(
     model: &Model,
     normal: &Normal,
     storage: &ProcessStorage<'_>,
-) -> ReplySources {
-    let mut sources = ReplySources::default();
+) -> Option<AnswerLink> {
+    let found = search(model, normal, storage, false, true)?;
+    let link = found.iter().filter_map(|reply| reply.answer).max()?;
+
     let [requests] = storage.mapped_via(Kind::Requests)[..] else {
-        return sources;
-    };
-    let [replies] = storage.mapped_via(Kind::Replies)[..] else {
-        return sources;
+        return None;
     };
     let code = ProcessCode::new(model, normal, storage.process);
     let dependencies = Dependencies::new(storage, &code, requests.parameter);
-    let uses_message = |e: &Expr| dependencies.of(e).contains(&Origin::Message);
 
     let mut is_tested = false;
     for end in code.ends() {
         if let End::If(condition, ..) = end {
-            is_tested |= uses_message(condition);
+            is_tested |= dependencies.recognizes_answer(condition);
         }
     }
     for step in code.steps() {
-        match step {
-            Step::Await(condition) | Step::If(condition, ..) => {
-                is_tested |= uses_message(condition);
-            }
-            Step::Write {
-                parameter, value, ..
-            } if code.referent(*parameter) == replies.parameter => {
-                let origins = dependencies.of(value);
-                let is_request = |origin: &Origin| matches!(origin, Origin::Request(_));
-                sources.has_stored_request |=
-                    origins.contains(&Origin::State) && origins.iter().any(is_request);
-                sources.has_untested_message |= origins.contains(&Origin::Message);
-            }
-            _ => {}
+        if let Step::Await(condition) | Step::If(condition, ..) = step {
+            is_tested |= dependencies.recognizes_answer(condition);
         }
     }
+    (!is_tested).then_some(link)
+}
 
-    sources.has_untested_message &= !is_tested;
-    sources
+/// Returns `true` if a reply of the process may depend on a request that it has stored in a variable.
+pub(crate) fn replies_from_stored_request(
+    model: &Model,
+    normal: &Normal,
+    storage: &ProcessStorage<'_>,
+) -> bool {
+    let [requests] = storage.mapped_via(Kind::Requests)[..] else {
+        return false;
+    };
+    let [replies] = storage.mapped_via(Kind::Replies)[..] else {
+        return false;
+    };
+    let code = ProcessCode::new(model, normal, storage.process);
+    let dependencies = Dependencies::new(storage, &code, requests.parameter);
+
+    let uses_stored_request = |step: &Step| match step {
+        Step::Write {
+            parameter, value, ..
+        } if code.referent(*parameter) == replies.parameter => {
+            let origins = dependencies.of(value);
+            let is_request = |origin: &Origin| matches!(origin, Origin::Request(_));
+            origins.contains(&Origin::State) && origins.iter().any(is_request)
+        }
+        _ => false,
+    };
+    code.steps().into_iter().any(uses_stored_request)
 }
 
 /// Returns `true` if a crash can change the label of a process, or one of its plain variables.
@@ -117,13 +136,14 @@ pub(crate) fn has_volatile_state(
     loses_variable || !(storage.is_durable || has_one_label)
 }
 
+/// Returns the late replies of a process, or `None` if the analysis does not apply to it.
 fn search(
     model: &Model,
     normal: &Normal,
     storage: &ProcessStorage<'_>,
     is_optimistic: bool,
     may_restart: bool,
-) -> Option<LateReply> {
+) -> Option<Vec<LateReply>> {
     let [requests] = storage.mapped_via(Kind::Requests)[..] else {
         return None;
     };
@@ -152,7 +172,20 @@ fn search(
         return None;
     }
 
+    let mut links = BTreeMap::new();
+    for stored in &storage.parameters {
+        if let Some(delivery) = stored.delivery() {
+            let link = if delivery == Delivery::Durable {
+                AnswerLink::Durable
+            } else {
+                AnswerLink::Volatile
+            };
+            links.insert(stored.parameter, link);
+        }
+    }
+
     let mut search = PathSearch {
+        links,
         dependencies: Dependencies::new(storage, &code, requests.parameter),
         model,
         code: &code,
@@ -175,10 +208,7 @@ fn search(
             );
         }
     }
-    search
-        .found
-        .into_iter()
-        .min_by_key(|reply| (!reply.is_certain, reply.span.start))
+    Some(search.found)
 }
 
 /// Returns `true` if `e` or an operator that it uses builds a record with the field `requestId`.
@@ -219,6 +249,8 @@ enum Origin {
     State,
     /// A message from a standard link.
     Message,
+    /// A variable that the process changes, and that survives a crash.
+    Durable,
 }
 
 /// The origins of each name of a process, whatever the order of the steps.
@@ -241,6 +273,17 @@ impl Dependencies {
                 .is_some_and(|stored| stored.delivery().is_some())
         };
         let mut all = Self::default();
+        for step in code.steps() {
+            let variable = match step {
+                Step::Assign { variable, .. } => *variable,
+                Step::Write { parameter, .. } if is_plain(*parameter) => code.referent(*parameter),
+                _ => continue,
+            };
+            if !storage.loses(variable) {
+                all.assign(variable, BTreeSet::from([Origin::Durable]));
+            }
+        }
+
         loop {
             let before = all.clone();
             for step in code.steps() {
@@ -325,6 +368,39 @@ impl Dependencies {
         }
     }
 
+    /// Returns `true` if `condition` compares a message with a request or with durable state.
+    fn recognizes_answer(&self, condition: &Expr) -> bool {
+        condition.any(&mut |e: &Expr| {
+            let operands = match &e.kind {
+                ExprKind::Builtin(operator, operands)
+                    if matches!(
+                        operator.id,
+                        Op::Equal
+                            | Op::NotEqual
+                            | Op::In
+                            | Op::NotIn
+                            | Op::Less
+                            | Op::LessEqual
+                            | Op::Greater
+                            | Op::GreaterEqual
+                    ) =>
+                {
+                    operands
+                }
+                ExprKind::Call(_, operands) => operands,
+                _ => return false,
+            };
+
+            let origins: Vec<BTreeSet<Origin>> = operands.iter().map(|e| self.of(e)).collect();
+            let is_own = |origin: &Origin| matches!(origin, Origin::Request(_) | Origin::Durable);
+            (0..origins.len()).any(|message| {
+                let is_other_own =
+                    |other: usize| other != message && origins[other].iter().any(is_own);
+                origins[message].contains(&Origin::Message) && (0..origins.len()).any(is_other_own)
+            })
+        })
+    }
+
     /// Returns `true` if `condition` tests the state of the process, other than by comparing it with a limit.
     fn is_flag(&self, condition: &Expr) -> bool {
         match &condition.kind {
@@ -383,6 +459,8 @@ struct Progress {
     has_alternative: bool,
     /// `true` if the process left `earlier` unanswered to do nothing but wait at the same read again.
     is_abandoned: bool,
+    /// The most durable link that the process has read since the last request.
+    answer: Option<AnswerLink>,
 }
 
 struct PathSearch<'a> {
@@ -393,6 +471,8 @@ struct PathSearch<'a> {
     dependencies: Dependencies,
     requests: VariableId,
     replies: VariableId,
+    /// The parameters that are standard links.
+    links: BTreeMap<VariableId, AnswerLink>,
     /// The sections to visit, by body and position.
     pending: Vec<(Option<ProcedureId>, usize, Progress)>,
     found: Vec<LateReply>,
@@ -490,6 +570,14 @@ impl PathSearch<'_> {
                     .into_iter()
                     .map(|path| after_read(path, *bound))
                     .collect(),
+                Step::Read { parameter, .. } => {
+                    let link = self.links.get(&self.code.referent(*parameter)).copied();
+                    let after_message = |path: Progress| Progress {
+                        answer: path.answer.max(link),
+                        ..path
+                    };
+                    paths.into_iter().map(after_message).collect()
+                }
                 Step::Write {
                     parameter,
                     value,
@@ -533,7 +621,11 @@ impl PathSearch<'_> {
             path.earlier.is_some() && !mentions_id(self.model, reply)
         };
         if is_late {
-            self.found.push(LateReply { span, is_certain });
+            self.found.push(LateReply {
+                span,
+                is_certain,
+                answer: path.answer,
+            });
         }
         Progress {
             is_last_answered: true,

@@ -92,15 +92,15 @@ impl Emitter<'_> {
             return false;
         }
 
-        // A durable link delivers the answer to a call from before the crash, and the process passes it on.
-        let sources = overlap::reply_sources(model, normal, storage);
-        let is_volatile = overlap::has_volatile_state(model, normal, storage);
-        let relays_old_answer = has_only_durable_links && sources.has_untested_message;
+        // On a volatile link the answer may be lost instead, and the process would then drop every later reply.
+        if overlap::has_volatile_state(model, normal, storage) {
+            let link = overlap::stale_answer(model, normal, storage);
+            return link == Some(overlap::AnswerLink::Durable);
+        }
 
         // A crash loses no call of a process that keeps all its state.
-        let answers_old_request = !is_volatile && sources.has_stored_request;
-        (relays_old_answer || answers_old_request)
-            && overlap::is_possible(model, normal, storage, is_volatile)
+        overlap::replies_from_stored_request(model, normal, storage)
+            && overlap::is_possible(model, normal, storage, false)
     }
 
     /// Generates the test for the accepted requests, which are either declared or the only ones that cannot fail.
