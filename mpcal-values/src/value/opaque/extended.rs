@@ -1,7 +1,7 @@
 //! The encoding of the values that MessagePack would change. It represents all of serde's data model.
 //!
 //! A value is a tag and its contents. Integers and lengths are LEB128, with zigzag coding for signed integers, and floats
-//! are little-endian. A sequence or a map runs until [`END`]. As in MessagePack, a struct is a map from the names of its
+//! are little-endian. A sequence or a map runs until an end tag. As in MessagePack, a struct is a map from the names of its
 //! fields, a variant is its name or a map with one entry, and a newtype is its contents. The same changes of a type
 //! therefore keep both encodings readable.
 //!
