@@ -87,6 +87,12 @@ Safe == n < 2000 \/ owner # y";
         "Safe is violated",
     );
 
+    project(&format!("CONSTANTS x, y\n{model}\n{definitions}"), entries).expect(
+        "verify --threads 1 --dump states M.tla",
+        1,
+        "the SYMMETRY could not be established, so",
+    );
+
     let plain = r"VARIABLES owner, n
 Spec == owner \in {x, y} /\ n = 0 /\ [][n < 2000 /\ n' = n + 1 /\ UNCHANGED owner]_<<owner, n>>";
     project(&format!("CONSTANTS x, y\n{plain}\n{definitions}"), entries).expect(

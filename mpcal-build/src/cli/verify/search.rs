@@ -37,6 +37,9 @@ const LACKS_ENVIRONMENT: &str = "deadlock and liveness cannot be checked, becaus
 const UNPROVEN_SYMMETRY: &str =
     "the configuration's `SYMMETRY` is true, which could not be established";
 
+const UNREPEATABLE_SYMMETRY: &str = "the SYMMETRY could not be established, so the search may have missed states: \
+    remove it, and pass `--reduce`";
+
 const UNGUIDED: &str = "the walks are not guided and use one thread, because the specification uses registers, \
     statistics, the trace, files, commands or the clock; without them, deep bugs are found much sooner";
 
@@ -157,7 +160,10 @@ impl<'r> Run<'r> {
             .spec
             .as_ref()
             .is_none_or(SpecCompilation::has_mpcal_block);
-        if is_sound == Some(false) && is_mpcal && can_repeat {
+        if is_sound != Some(true) && is_mpcal && findings.report.is_exhaustive() {
+            if !can_repeat {
+                return Err(self.model_error(UNREPEATABLE_SYMMETRY));
+            }
             report::note(
                 self.format,
                 "the SYMMETRY could not be established; `--reduce` names the cause",
