@@ -161,3 +161,20 @@ process (server = 2) == instance Echo(ref net[_]) mapping net[_] via DurableLink
     let durable = ("archetype Relay", "\\* @durable\narchetype Relay");
     project(block, &[durable]).expect(ENGINES[0], 0, CORRECT);
 }
+
+#[test]
+fn an_answer_on_a_volatile_link_can_follow_the_restart_of_its_relay() {
+    let block = r"
+import ReliableLink, Requests, Replies;
+archetype Relay(ref net[_], ref requests, ref replies) {
+  forward: while (TRUE) { net[2] := requests; answer: replies := net[self]; };
+}
+archetype Echo(ref net[_]) { echo: while (TRUE) { net[1] := net[self]; }; }
+variables requests = 2, replies = {}, net = [id \in Ids |-> <<>>];
+process (relay = 1) == instance Relay(ref net[_], ref requests, ref replies)
+  mapping net[_] via ReliableLink mapping requests via Requests({1}) mapping replies via Replies;
+process (server = 2) == instance Echo(ref net[_]) mapping net[_] via ReliableLink;";
+    let model = project(block, &[]);
+    model.expect("verify --crashes 0 M.tla", 0, CORRECT);
+    model.expect("verify --crashes 1 M.tla", 1, ERROR);
+}

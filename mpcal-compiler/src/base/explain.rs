@@ -120,7 +120,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "dropped-reply",
-        "`verify` found a run in which a process replies without a `requestId` while an earlier request is unanswered. The model does not say which request that reply answers, so a node drops it, and the call times out. Give each request a field `requestId`, and copy it to the reply. A model does not say which requests need a reply, so this also applies after a request that is never answered, such as a write that clients submit with `send`. It is also reported if the search for such a run gives up on a reply that is computed from an earlier request, and if a restart can leave the process with an old answer on a `DurableLink`.",
+        "`verify` found a run in which a process replies without a `requestId` while an earlier request is unanswered. The model does not say which request that reply answers, so a node drops it, and the call times out. Give each request a field `requestId`, and copy it to the reply. A model does not say which requests need a reply, so this also applies after a request that is never answered, such as a write that clients submit with `send`. It is also reported if the search for such a run gives up on a reply that is computed from an earlier request, and if a restart can leave the process with an old answer on a link, which no condition compares with the request or with durable state.",
     ),
     code(
         "duplicate-name",

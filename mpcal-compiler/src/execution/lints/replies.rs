@@ -268,6 +268,6 @@ fn unrefuted_reply(reply: Span) -> Diagnostic {
 
 fn reply_after_restart(process: Span) -> Diagnostic {
     Diagnostic::error("dropped-reply", process, "the replies of this process do not say which request they answer")
-        .because("a restart forgets an open request, and a durable link then delivers its answer for the next one")
+        .because("a restart forgets an open request, and its answer may then arrive for the next one")
         .help("give each request a field `requestId`, and copy it to the reply; or mark the archetype `@durable`")
 }
