@@ -308,7 +308,9 @@ async fn members_accept_a_self_signed_authority_and_restrict_versions() {
 
     configure(&cluster, 0, "tls-min-version = 'TLS1.3'");
     configure(&cluster, 2, "tls-max-version = 'TLS1.2'");
-    cluster.run_all();
+
+    // The first and the last founder cannot confirm each other.
+    (0..3).for_each(|server| cluster.run_new(server));
     cluster.leader();
     wait_for_log(&cluster, 0, "peer is incompatible").await;
 }
