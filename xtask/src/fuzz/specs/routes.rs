@@ -75,7 +75,7 @@ impl Route {
         let report: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
 
         // One constraint breaks the symmetry on purpose. TLC trusts it, whereas `verify` may refute it and leave it out.
-        let notes = String::from_utf8_lossy(&output.stderr);
+        let notes = String::from_utf8_lossy(&output.stderr).into_owned();
         let has_false_symmetry =
             notes.contains("false-symmetry") || notes.contains("could not be established");
         fs::write(
