@@ -472,5 +472,5 @@ fn a_node_does_not_evaluate_an_inherited_assumption_without_its_override() {
         ("Base.tla", base),
         ("M.cfg", configuration),
     ];
-    Project::new(&files).expect("rust M.tla", 0, "rt::assume_configured(");
+    Project::new(&files).expect("rust M.tla", 1, "error[override-reach]");
 }

@@ -7,7 +7,6 @@
 use super::Compilation;
 use crate::base::diagnostic::Diagnostics;
 use crate::base::operators::Op;
-use crate::front::check::has_unapplied_override;
 use crate::ir::production;
 use crate::ir::resolved::{Expr, ExprKind, Model};
 use crate::ir::trees::Trees;
@@ -81,12 +80,11 @@ impl Compilation {
     }
 }
 
-/// Returns `true` if `assumption` mentions a constant, and no operator that only the checker has or replaces.
+/// Returns `true` if `assumption` mentions a constant, and no operator that only the checker has.
 fn is_candidate(model: &Model, assumption: &Expr) -> bool {
     let mut needs_checker = false;
     production::walk(model, vec![assumption], &mut |e, pending| {
         needs_checker |= matches!(e.kind, ExprKind::Builtin(op, _) if op.id == Op::CheckerOnly);
-        needs_checker |= has_unapplied_override(model, e);
         e.each_child(&mut |child| pending.push(child));
     });
     !needs_checker && !production::constants_of(model, vec![assumption]).is_empty()

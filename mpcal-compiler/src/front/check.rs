@@ -49,7 +49,7 @@ pub(crate) use link_across_crash::{warn_exceeded_capacities, warn_restarted_link
 pub(crate) use monotonicity::warn_non_monotonic_uses;
 pub(crate) use old_value::warn_old_values;
 pub(crate) use open_set::check_open_sets;
-pub(crate) use override_reach::{has_unapplied_override, refuse_unapplied_overrides};
+pub(crate) use override_reach::refuse_unapplied_overrides;
 pub(crate) use renamed_name::check_renamed_in_model;
 #[cfg(feature = "interpret")]
 pub(super) use renamed_name::check_renamed_in_spec;

@@ -32,12 +32,6 @@ pub(crate) fn refuse_unapplied_overrides(model: &Model, normal: &Normal, out: &m
     }
 }
 
-/// Returns `true` if `e` names an operator that only the checker replaces.
-pub(crate) fn has_unapplied_override(model: &Model, e: &Expr) -> bool {
-    let mut entries = model.overrides.unapplied.iter();
-    entries.any(|entry| callee(model, e) == Some(entry.target))
-}
-
 /// Returns the operator that `e` calls or passes on.
 fn callee(model: &Model, e: &Expr) -> Option<OverrideTarget> {
     if let ExprKind::Call(id, _) | ExprKind::OperatorRef(id) = e.kind {
