@@ -52,9 +52,7 @@ fn documents(text: &str) -> Vec<Value> {
 }
 
 fn recorded(release: &str, name: &str) -> Vec<Value> {
-    documents(
-        &fs::read_to_string(file_of(release, &format!("files/json/{name}.json"))).unwrap(),
-    )
+    documents(&fs::read_to_string(file_of(release, &format!("files/json/{name}.json"))).unwrap())
 }
 
 #[test]
@@ -124,16 +122,16 @@ fn a_checkpoint_is_rebuilt_with_a_notice() {
 
 #[test]
 fn a_distributed_checkpoint_gives_the_result_of_a_fresh_search() {
-for release in RELEASES_WITH_DISTRIBUTED_CHECKPOINT {
-    let directory = inputs(release);
-    copy_directory(&file_of(release, "files/distributed"), directory.path());
+    for release in RELEASES_WITH_DISTRIBUTED_CHECKPOINT {
+        let directory = inputs(release);
+        copy_directory(&file_of(release, "files/distributed"), directory.path());
 
-    let flags = "--processes 2 --threads 1 --checkpoint search --resume";
-    let [report, notices] = run(&directory, &format!("verify {flags} faults.tla"));
-    let report = documents(&report).pop().expect(&notices);
-    let fresh = &recorded(release, "holds")[0];
-    for field in ["error", "distinct", "complete"] {
-        assert_eq!(report[field], fresh[field], "{field}");
+        let flags = "--processes 2 --threads 1 --checkpoint search --resume";
+        let [report, notices] = run(&directory, &format!("verify {flags} faults.tla"));
+        let report = documents(&report).pop().expect(&notices);
+        let fresh = &recorded(release, "holds")[0];
+        for field in ["error", "distinct", "complete"] {
+            assert_eq!(report[field], fresh[field], "{field}");
+        }
     }
-}
 }
