@@ -30,7 +30,7 @@ impl model::LeaderTimeout for ElectionTimer {}
 impl model::ClientTimeout for Dummy<(), bool> {}
 impl model::Channel for Queue<bool> {}
 impl model::Channel for Heartbeats {}
-impl model::RequestsChannel for Input<model::Req> {}
+impl model::RequestsChannel for Input<model::AllReq> {}
 
 fn main() -> std::process::ExitCode {
     let net = |process: &Context| Ok(process.mailboxes(Delivery::Reliable)?);
@@ -63,7 +63,7 @@ fn main() -> std::process::ExitCode {
 }
 
 async fn use_store(client: model::ClientHandle) -> Result<(), BoxError> {
-    let requests: InputSender<model::Req> = client.handle("reqCh")?;
+    let requests: InputSender<model::AllReq> = client.handle("reqCh")?;
     let responses: OutputReceiver<NetMessage> = client.handle("respCh")?;
     let text = |text: &str| Str::from(text).to_value();
 
