@@ -39,6 +39,16 @@ fn a_use_that_no_run_reaches_unassigned_passes() {
 }
 
 #[test]
+fn a_variable_that_nothing_assigns_has_the_value_that_tlc_gives_it() {
+    let model = project(COLLECTOR, &[("x := 1; ", "")]);
+    for engine in ENGINES {
+        let output = model.expect(engine, 0, CORRECT);
+        assert!(!output.contains(WARNING), "{output}");
+    }
+    model.expect("rust M.tla", 0, "x: rt::Value");
+}
+
+#[test]
 fn the_translation_for_tlc_has_no_assertion() {
     let output = project(COLLECTOR, &[]).expect("tla --stdout M.tla", 0, WARNING);
     assert!(!output.contains(FAILURE), "{output}");

@@ -6,8 +6,8 @@ use super::Compilation;
 use crate::back::pluscal;
 use crate::base::diagnostic::Diagnostics;
 use crate::base::symbol::Symbol;
-use crate::front::check::refuse_unapplied_overrides;
-use crate::ir::resolved::{Argument, Process};
+use crate::front::check::{placeholder_variables, refuse_unapplied_overrides};
+use crate::ir::resolved::{Argument, ExprKind, Initial, Process};
 use crate::ir::translated::RefArgument;
 use crate::ir::trees::Trees;
 use crate::middle::erase::erase_history;
@@ -70,6 +70,11 @@ impl Compilation {
         } = trees;
         model.is_closed = self.options.closed;
         model.specializes_operators = true;
+
+        for id in placeholder_variables(&model, &normal) {
+            let value = model.expr(ExprKind::DefaultInit, model.variable(id).span);
+            model.variables[id.index()].initial = Initial::Value(value);
+        }
         specialize(&mut model, &mut normal);
 
         if model

@@ -56,7 +56,9 @@ pub(super) use renamed_name::check_renamed_in_spec;
 pub(crate) use request_index::check_request_indices;
 pub(crate) use requests::check_requests;
 pub(crate) use split_variable::warn_split_variables;
-pub(crate) use unassigned_variable::{UnassignedUses, unassigned_uses, warn_unassigned_variables};
+pub(crate) use unassigned_variable::{
+    UnassignedUses, placeholder_variables, unassigned_uses, warn_unassigned_variables,
+};
 pub(crate) use unbounded_set::warn_unbounded_sets;
 pub(crate) use unchecked_crash::leaves_out_crashes;
 pub(crate) use unchecked_initial_value::unchecked_initial_values;

@@ -279,11 +279,7 @@ const UNTYPED: &[(&str, &str, &str)] = &[
 ];
 
 /// The variables that some path puts into a record before it assigns them, each with its system.
-const UNASSIGNED: &[(&str, &str)] = &[
-    ("pbkvs", "`respBody`"),
-    ("pbkvs", "`respTyp`"),
-    ("replicated_kv", "`ok`"),
-];
+const UNASSIGNED: &[(&str, &str)] = &[("pbkvs", "`respBody`"), ("pbkvs", "`respTyp`")];
 
 /// Every system compiles to Rust, and the only warnings are the expected ones about untyped and unassigned variables.
 #[test]

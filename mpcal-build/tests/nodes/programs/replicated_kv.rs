@@ -6,7 +6,7 @@ use mpcal_runtime::deploy::{BindContext, BoxError};
 use mpcal_runtime::resource::{
     output, Dummy, Family, Input, InputSender, Mailboxes, OutputReceiver, Shared, Ticker,
 };
-use mpcal_runtime::value::{Data, Str};
+use mpcal_runtime::value::{Data, Str, Value};
 use mpcal_runtime::{MappingMacro, Section, StepResult};
 
 mod model {
@@ -81,8 +81,8 @@ fn main() -> std::process::ExitCode {
             Ok(resource)
         })
         .serve_get_client(|reader| async move {
-            let results: OutputReceiver<model::IntOrStr> = reader.handle("outside")?;
-            while results.receive().await.to_value() != Str::from("value").to_value() {}
+            let results: OutputReceiver<Value> = reader.handle("outside")?;
+            while results.receive().await != Str::from("value").to_value() {}
             println!("read the value");
 
             // The step that disconnects reads the id twice.

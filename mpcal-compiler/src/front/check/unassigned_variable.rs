@@ -21,12 +21,55 @@ use crate::syntax::ast::RESTART;
 
 /// Returns the uses at which a variable of an instance may be unassigned, and a node needs its value.
 pub(crate) fn unassigned_uses(model: &Model, normal: &Normal) -> UnassignedUses {
+    analyze(model, normal, &placeholder_variables(model, normal))
+}
+
+/// Returns the local variables that nothing assigns, although a node needs their value.
+///
+/// Such a variable is only a name for `defaultInitValue`, as in PGo's `replicated_kv`. Generated code gives it that value
+/// with the dynamic type, so its uses stop no node.
+pub(crate) fn placeholder_variables(model: &Model, normal: &Normal) -> BTreeSet<VariableId> {
+    let locals = model.archetypes.iter().flat_map(|it| &it.locals).copied();
+    let mut found: BTreeSet<_> = locals
+        .filter(|local| matches!(model.variable(*local).initial, Initial::None))
+        .collect();
+
+    for section in normal.sections() {
+        section.block.each(&mut |block| {
+            for step in &block.steps {
+                step.each(&mut |step| {
+                    if let Step::Assign { variable, .. } = step {
+                        found.remove(variable);
+                    }
+                });
+            }
+
+            if let End::Call(_, arguments, _) = &block.end {
+                for argument in arguments {
+                    if let Argument::Ref(passed, ..) = argument {
+                        found.remove(passed);
+                    }
+                }
+            }
+        });
+    }
+
+    if !found.is_empty() {
+        let needed = analyze(model, normal, &BTreeSet::new()).first;
+        found.retain(|local| needed.contains_key(local));
+    }
+    found
+}
+
+/// Runs the analysis, in which the `placeholders` start with a value.
+fn analyze(model: &Model, normal: &Normal, placeholders: &BTreeSet<VariableId>) -> UnassignedUses {
     let mut findings = UnassignedUses::default();
     for storage in ProcessStorage::of_instances(model, normal) {
         let analysis = Analysis {
             model,
             normal,
             storage: &storage,
+            placeholders,
             solution: Solution::default(),
             worklist: BTreeSet::new(),
             findings: &mut findings,
@@ -65,6 +108,7 @@ struct Analysis<'a> {
     model: &'a Model,
     normal: &'a Normal,
     storage: &'a ProcessStorage<'a>,
+    placeholders: &'a BTreeSet<VariableId>,
     solution: Solution,
     /// The critical sections whose entries have changed since their last visit.
     worklist: BTreeSet<(BodyId, usize)>,
@@ -164,6 +208,7 @@ impl<'a> Analysis<'a> {
 
     fn initialize(&mut self, variable: VariableId, paths: &mut Paths) {
         match &self.model.variable(variable).initial {
+            Initial::None if self.placeholders.contains(&variable) => paths.assign(variable, None),
             Initial::None => paths.unassign(variable),
             Initial::Value(value) => self.assign(variable, value, paths),
             Initial::Element(set) => {
