@@ -268,14 +268,11 @@ fn systems_have_the_states_of_the_published_translation() {
     }
 }
 
-/// The variables that hold values of several types, as they do in PGo's generated Go: the system, the variable and the
-/// types.
-const UNTYPED: &[(&str, &str, &str)] = &[
-    ("load_balancer", "`out`", "the number 0, then a record"),
-    ("locksvc", "`network`", "records and a number"),
-    ("locksvc_tcp", "`network`", "records and a number"),
-    ("proxy", "`output`", "a sequence, then a record"),
-    ("replicated_kv", "`val`", "a recursive record"),
+/// The systems that have a dynamic `Value`, each with the reason.
+const UNTYPED: &[(&str, &str)] = &[
+    ("NestedCRDTImpl", "constants without a configuration"),
+    ("replicated_kv", "a variable that nothing assigns"),
+    ("shopcart", "an archetype without an instance"),
 ];
 
 /// The variables that some path puts into a record before it assigns them, each with its system.
@@ -299,9 +296,8 @@ fn systems_compile_to_rust() {
                     .iter()
                     .any(|(system, variable)| *system == stem && line.contains(variable));
             }
-            UNTYPED.iter().any(|(s, v, _)| {
-                *s == stem && line.starts_with("warning[untyped]") && line.contains(v)
-            })
+            line.starts_with("warning[untyped]")
+                && UNTYPED.iter().any(|(system, _)| *system == stem)
         };
         let unexpected = report
             .lines()
