@@ -4,6 +4,7 @@ use std::future::pending;
 
 use mpcal_runtime::deploy::BoxError;
 use mpcal_runtime::value::Value;
+use tokio::task::yield_now;
 
 mod onion {
     mpcal_runtime::include_model!("onion");
@@ -18,7 +19,13 @@ macro_rules! run {
     ($deployment:expr, $data:expr) => {
         tokio::runtime::Runtime::new()?.block_on(async {
             let cluster = $deployment.loopback(0)?.data($data.path());
-            let mut running = $deployment.start_all(&cluster).await?;
+            let mut running = loop {
+                match $deployment.start_all(&cluster).await {
+                    // A node that has failed to start closes its log in the background.
+                    Err(error) if error.to_string().contains("it is in use") => yield_now().await,
+                    started => break started?,
+                }
+            };
             running.run_until(pending()).await.map(drop)
         })
     };
