@@ -113,6 +113,25 @@ EXTENDS Naturals, Sequences, TLC
 }
 
 #[test]
+fn a_durable_resource_needs_a_node_crash() {
+    let model = r"---- MODULE m ----
+EXTENDS Naturals, TLC
+(* --mpcal M {
+  \* @contract
+  \*   crash: keeps;
+  mapping macro Cursor { read { $variable := $variable + 1; yield $variable; } write { assert FALSE; } }
+  archetype A(ref cursor) variables count = 0; {
+    next: while (count < 2) { count := count + 1; assert cursor = count; };
+  }
+  variables cursor = 0;
+  process (p = 1) == instance A(ref cursor) mapping cursor via Cursor;
+} *)
+====";
+    project(model, "").expect("verify --crashes 0 m.tla", 0, PASSED);
+    project(model, "").expect("verify m.tla", 1, "NodeCrash");
+}
+
+#[test]
 fn the_library_has_the_default_of_the_command() {
     let entries =
         "CHECK_DEADLOCK FALSE INVARIANT RunsOnce CONSTANT defaultInitValue = defaultInitValue";

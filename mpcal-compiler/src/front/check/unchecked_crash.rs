@@ -7,20 +7,26 @@ use std::collections::{BTreeSet, HashSet};
 
 use super::link_across_crash::first_restart;
 use crate::base::symbol::Symbol;
+use crate::ir::contract::CrashRule;
 use crate::ir::normal::{Block, End, Jump, Normal, Section, Step};
 use crate::ir::resolved::{Expr, ExprKind, Model, VariableId};
 use crate::ir::standard::Kind;
 use crate::ir::storage::{Backing, Delivery, ParameterStorage, ProcessStorage, uses};
 
-/// Returns `true` if some process recovers from crashes, and the model has no crash branch, or a crash has an effect
-/// that its branches leave out.
+/// Returns `true` if some process recovers from crashes or has a durable resource, and the model has no crash branch, or
+/// a crash has an effect that its branches leave out.
 pub(crate) fn leaves_out_crashes(model: &Model, normal: &Normal) -> bool {
     let all = ProcessStorage::of_instances(model, normal);
-    if !all.iter().any(ProcessStorage::recovers) {
+    let mut parameters = all.iter().flat_map(|storage| &storage.parameters);
+    let is_durable_resource = |parameter: &ParameterStorage<'_>| {
+        let mapping = parameter.mapping;
+        mapping.is_some_and(|id| model.contract_of(id).crash == Some(CrashRule::Keeps))
+            && parameter.backing == Backing::Custom
+    };
+    if !all.iter().any(ProcessStorage::recovers) && !parameters.clone().any(is_durable_resource) {
         return false;
     }
 
-    let mut parameters = all.iter().flat_map(|storage| &storage.parameters);
     if parameters.all(|parameter| parameter.backing.kind() != Some(Kind::Crash)) {
         return true;
     }
