@@ -177,4 +177,17 @@ process (server = 2) == instance Echo(ref net[_]) mapping net[_] via ReliableLin
     let model = project(block, &[]);
     model.expect("verify --crashes 0 M.tla", 0, CORRECT);
     model.expect("verify --crashes 1 M.tla", 1, ERROR);
+    model.expect("verify M.tla", 1, ERROR);
+
+    let testing = |condition: &str| {
+        let body = format!(
+            "asked := requests; net[2] := asked; \
+             answer: with (m = net[self]) {{ if ({condition}) {{ replies := m; }} else {{ goto answer; }}; }};"
+        );
+        let relay = "net[2] := requests; answer: replies := net[self];";
+        let variable = ("ref replies) {", "ref replies) variables asked = 0; {");
+        project(block, &[(relay, &body), variable])
+    };
+    testing("m <= asked").expect("verify M.tla", 1, ERROR);
+    testing("m = asked").expect("verify M.tla", 0, CORRECT);
 }

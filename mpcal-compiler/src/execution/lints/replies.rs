@@ -35,7 +35,7 @@ impl Compilation {
     pub fn check_replies(&self) -> &[String] {
         self.memoize_reply_check(|out| {
             let trees = self.normal()?;
-            let mut suspects = suspects(trees, self.crash_count().is_some_and(|count| count > 0));
+            let mut suspects = suspects(trees, self.crash_count());
 
             // Only its type shows that a relayed reply has an id. Other models need not pay for type inference.
             let mentions_id = self
@@ -102,27 +102,33 @@ struct Suspect {
     certain_reply: Option<Span>,
 }
 
-/// Returns the suspects by declaration. `has_crashes` is `true` if the check lets every node crash.
-fn suspects(Trees { model, normal }: &Trees, has_crashes: bool) -> BTreeMap<usize, Suspect> {
+/// Returns the suspects by declaration. `crash_count` is `None` if the model neither states nor needs a number.
+fn suspects(Trees { model, normal }: &Trees, crash_count: Option<u8>) -> BTreeMap<usize, Suspect> {
     let mut suspects = BTreeMap::new();
     for (declaration, process) in model.processes.iter().enumerate() {
         let storage = ProcessStorage::new(model, normal, process);
 
         // The search has no crashes. After one, a process can forget a request whose answer is still on its way.
-        let may_crash = has_crashes || !storage.mapped_via(Kind::Crash).is_empty();
-        let may_forget = may_crash && overlap::has_volatile_state(model, normal, &storage);
+        let has_branch = !storage.mapped_via(Kind::Crash).is_empty();
+        let is_volatile = overlap::has_volatile_state(model, normal, &storage);
+        let may_forget = is_volatile && (has_branch || crash_count.is_some_and(|count| count > 0));
         let may_restart = may_forget && !storage.is_durable;
+
+        // A node without durable state restarts too, so only a stated number of 0 excuses a stale answer.
+        let has_stale_answer = (has_branch || crash_count != Some(0))
+            && is_volatile
+            && !storage.is_durable
+            && overlap::stale_answer(model, normal, &storage).is_some();
 
         let late = overlap::find(model, normal, &storage);
         let is_possible = overlap::is_possible(model, normal, &storage, may_restart);
-        if late.is_none() && !is_possible {
+        if late.is_none() && !is_possible && !has_stale_answer {
             continue;
         }
 
         let suspect = Suspect {
             may_forget,
-            has_stale_answer: may_restart
-                && overlap::stale_answer(model, normal, &storage).is_some(),
+            has_stale_answer,
             certain_reply: late
                 .filter(|reply| reply.is_certain)
                 .map(|reply| reply.span),

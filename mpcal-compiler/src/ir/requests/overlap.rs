@@ -368,31 +368,24 @@ impl Dependencies {
         }
     }
 
-    /// Returns `true` if `condition` compares a message with a request or with durable state.
+    /// Returns `true` if `condition` compares a message with a request or with durable state. An order counts only for
+    /// durable state, such as a sequence number: `m.amount <= request.limit` holds for other requests too.
     fn recognizes_answer(&self, condition: &Expr) -> bool {
         condition.any(&mut |e: &Expr| {
-            let operands = match &e.kind {
-                ExprKind::Builtin(operator, operands)
-                    if matches!(
-                        operator.id,
-                        Op::Equal
-                            | Op::NotEqual
-                            | Op::In
-                            | Op::NotIn
-                            | Op::Less
-                            | Op::LessEqual
-                            | Op::Greater
-                            | Op::GreaterEqual
-                    ) =>
-                {
-                    operands
-                }
-                ExprKind::Call(_, operands) => operands,
+            let (operands, is_order) = match &e.kind {
+                ExprKind::Builtin(operator, operands) => match operator.id {
+                    Op::Equal | Op::NotEqual | Op::In | Op::NotIn => (operands, false),
+                    Op::Less | Op::LessEqual | Op::Greater | Op::GreaterEqual => (operands, true),
+                    _ => return false,
+                },
+                ExprKind::Call(_, operands) => (operands, false),
                 _ => return false,
             };
 
             let origins: Vec<BTreeSet<Origin>> = operands.iter().map(|e| self.of(e)).collect();
-            let is_own = |origin: &Origin| matches!(origin, Origin::Request(_) | Origin::Durable);
+            let is_own = |origin: &Origin| {
+                *origin == Origin::Durable || (!is_order && matches!(origin, Origin::Request(_)))
+            };
             (0..origins.len()).any(|message| {
                 let is_other_own =
                     |other: usize| other != message && origins[other].iter().any(is_own);
