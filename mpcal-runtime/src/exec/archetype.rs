@@ -73,6 +73,10 @@ pub trait Archetype: Send + 'static {
     #[doc(hidden)]
     const IS_GENERATED: bool = false;
 
+    /// `true` if the archetype's model declares strong fairness. Its processes then take their steps in a random order.
+    #[doc(hidden)]
+    const IS_SHUFFLED: bool = false;
+
     /// Returns the archetype's name in the model.
     fn name(&self) -> &'static str;
 
@@ -203,8 +207,7 @@ pub trait Spawn {
 
     /// Starts a process with the `fairness` that the model declares for it.
     ///
-    /// Fairness matters only to a checker. A node keeps running every process, so the default implementation ignores
-    /// it.
+    /// The default implementation ignores it, because a node is as fair to every process as the model is to any.
     fn spawn_as<A: Archetype>(&mut self, archetype: A, fairness: Fairness) {
         let _ = fairness;
         self.spawn(archetype);

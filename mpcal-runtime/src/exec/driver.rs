@@ -199,6 +199,10 @@ impl<A: Archetype> Driver<A> {
         let mut calls = WakePermits::default();
         self.deferral.restart(&mut self.stepper.section);
         loop {
+            if A::IS_SHUFFLED {
+                self.yield_randomly().await;
+            }
+
             let is_probed = self.probe.is_requested();
             if is_probed {
                 self.stepper.section.explanation = Some(self.probe.new_explanation());
@@ -251,12 +255,26 @@ impl<A: Archetype> Driver<A> {
     async fn maybe_yield(&mut self, has_committed: bool) {
         let is_batched = self.stepper.section.deferred_notify().is_pending();
         if self.turn.count_attempt(has_committed, is_batched) {
-            self.meter.publish();
-            self.stepper.section.deferred_notify().notify();
-            handoff::return_to_tokio();
-            tokio::task::yield_now().await;
-            self.turn.restart();
+            self.end_turn().await;
         }
+    }
+
+    /// Yields a geometrically distributed number of times, which gives strong fairness with probability 1.
+    ///
+    /// Whenever a commit enables a step, that step's process then has a chance to go before all its rivals. In a fixed
+    /// order, a process could release a lock and take it again within each of its turns.
+    async fn yield_randomly(&mut self) {
+        for _ in 0..host::unique().map_or(1, u64::trailing_zeros) {
+            self.end_turn().await;
+        }
+    }
+
+    async fn end_turn(&mut self) {
+        self.meter.publish();
+        self.stepper.section.deferred_notify().notify();
+        handoff::return_to_tokio();
+        tokio::task::yield_now().await;
+        self.turn.restart();
     }
 
     /// Attempts one step, trying each path through the critical section until one commits.

@@ -5,7 +5,7 @@
 /// ```text
 /// rt::archetype!(
 ///     Server(message) { Serve => serve, SendAll = "sendAll" => send_all }, Serve is local;
-///     refs(network); strong Serve; unfair SendAll;
+///     refs(network); strong Serve; unfair SendAll; shuffled = true;
 ///     calls { Ask = "ask" { who } as "ask(link = network)" from Send }
 /// );
 /// ```
@@ -14,6 +14,7 @@
 /// * `= "text"` gives the model's spelling of a name where it differs from the Rust name.
 /// * `is local` marks a label that neither blocks nor accesses a resource, and `refs` lists the `ref` parameters.
 /// * `strong` and `unfair` list the labels that override the fairness of a fair process.
+/// * `shuffled` marks each archetype of a model with strong fairness.
 /// * `calls` lists the procedures, each with its variables, its name in the write-ahead log and its first label.
 #[doc(hidden)]
 #[macro_export]
@@ -23,7 +24,7 @@ macro_rules! __archetype {
     ($name:ident $(= $text:literal)? $(($($variable:ident $(= $variable_text:literal)?),*))? {
         $($label:ident $(= $label_text:literal)? => $function:ident),*
     } $(, $local:ident is local)* $(; refs($($resource:ident),+))?
-    $(; strong $($strong:ident),+)? $(; unfair $($unfair:ident),+)?
+    $(; strong $($strong:ident),+)? $(; unfair $($unfair:ident),+)? $(; shuffled = $shuffled:literal)?
     $(; calls { $($frame:ident $(= $frame_text:literal)? { $($slot:ident $(= $slot_text:literal)?),* }
         as $instance:literal from $first:ident),* })?) => {
         impl Label {
@@ -39,6 +40,7 @@ macro_rules! __archetype {
             type State = State;
 
             const IS_GENERATED: bool = true;
+            $(const IS_SHUFFLED: bool = $shuffled;)?
 
             fn name(&self) -> &'static str {
                 $crate::__archetype!(@spelt $name $($text)?)

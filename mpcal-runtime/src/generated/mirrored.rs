@@ -93,6 +93,7 @@ impl<A: Archetype, T: Data> Archetype for Mirrored<A, T> {
     type State = A::State;
 
     const IS_GENERATED: bool = A::IS_GENERATED;
+    const IS_SHUFFLED: bool = A::IS_SHUFFLED;
 
     fn name(&self) -> &'static str {
         self.archetype.name()

@@ -6,6 +6,7 @@ mod defects;
 mod durable;
 mod evolution;
 mod execution;
+mod fairness;
 mod mailboxes;
 mod members;
 mod network;

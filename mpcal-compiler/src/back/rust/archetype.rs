@@ -23,7 +23,7 @@ use crate::ir::normal::{Block, End, Section, Step};
 use crate::ir::production;
 use crate::ir::resolved::{ArchetypeId, ExprKind, MappingMacro, MappingMacroId, VariableId};
 use crate::ir::types::Type;
-use crate::syntax::ast::SeamEnd;
+use crate::syntax::ast::{Fairness, SeamEnd};
 
 impl<'m> Emitter<'m> {
     /// Generates the marker trait of a mapping macro. A resource implements the trait to declare that it behaves like
@@ -435,6 +435,9 @@ impl<'m> Emitter<'m> {
         };
         let strong = marked('+', "strong");
         let unfair = marked('-', "unfair");
+        let shuffled = self
+            .has_strong_fairness()
+            .then(|| quote!(; shuffled = true));
         let variables = self.with_spellings(&self.state_variables(n));
         let variables = (!variables.is_empty()).then(|| quote!((#(#variables),*)));
         let frames = scope.instances.iter().map(|instance| {
@@ -456,7 +459,18 @@ impl<'m> Emitter<'m> {
             .filter(|p| self.is_ref(**p));
         let refs: Vec<_> = refs.map(|p| self.resource_name(*p)).collect();
         let refs = (!refs.is_empty()).then(|| quote!(; refs(#(#refs),*)));
-        quote!(rt::archetype!(#name #spelling #variables { #(#labels),* } #(, #local is local)* #refs #strong #unfair #calls);)
+        quote!(rt::archetype!(#name #spelling #variables { #(#labels),* } #(, #local is local)* #refs #strong #unfair #shuffled #calls);)
+    }
+
+    /// Returns `true` if some process or label of the model is strongly fair.
+    fn has_strong_fairness(&self) -> bool {
+        let archetypes = self.normal.archetypes.iter().map(|it| &it.sections);
+        let procedures = self.normal.procedures.iter().map(|it| &it.sections);
+        let mut sections = archetypes.chain(procedures).flatten();
+        let mut processes = self.model.processes.iter();
+
+        processes.any(|process| process.fairness == Fairness::Strong)
+            || sections.any(|section| section.modifier == Some('+'))
     }
 
     /// Formats `variables` as arguments for a runtime macro. Each argument is the variable's Rust name. If the model

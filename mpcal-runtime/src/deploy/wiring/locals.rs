@@ -95,6 +95,8 @@ impl<A: Archetype> DurableLocals<A> {
 impl<A: Archetype> Archetype for DurableLocals<A> {
     type State = A::State;
 
+    const IS_SHUFFLED: bool = A::IS_SHUFFLED;
+
     fn name(&self) -> &'static str {
         self.archetype.name()
     }
