@@ -49,7 +49,7 @@ pub(in crate::deploy) fn record_changes(core: &NodeCore) {
                 ..Facts::default()
             };
         }
-        facts.constants.extend(constants(plan));
+        facts.constants.extend(constants_and_leases(core));
 
         let earlier = facts.processes.replace(own.clone()).unwrap_or_default();
         facts.hosts.retain(|id, _| !own.contains(id));
@@ -66,6 +66,25 @@ pub(in crate::deploy) fn record_changes(core: &NodeCore) {
             facts.hosts.entry(id.clone()).or_insert(host.name.clone());
         }
     });
+}
+
+/// Returns the node's constants, and the settings of its leases.
+///
+/// Those count as constants, because a grantor that restarts with a shorter duration could grant a lease that is still held.
+fn constants_and_leases(core: &NodeCore) -> BTreeMap<String, Constant> {
+    let mut all = constants(&core.plan);
+    for name in &core.plan.leases {
+        let lease = core.cluster.settings.lease(name);
+        let constant = Constant {
+            encoding: encode(&(lease.duration, lease.drift_percent)),
+            text: format!(
+                "{:?} with a drift of {}%",
+                lease.duration, lease.drift_percent
+            ),
+        };
+        all.insert(format!("lease {name}"), constant);
+    }
+    all
 }
 
 /// Returns the constants of `plan` and of its embedded models. An open set is meant to change, so it is left out.
@@ -137,7 +156,7 @@ pub(super) fn check_hosts(core: &NodeCore, hosts: &BTreeMap<Value, String>) -> R
 fn refuse_constants(core: &NodeCore, facts: &Facts) -> Option<String> {
     let mut encodings = Vec::new();
     let mut descriptions = Vec::new();
-    for (name, new) in constants(&core.plan) {
+    for (name, new) in constants_and_leases(core) {
         let old = facts.constants.get(&name);
         if let Some(old) = old.filter(|old| old.encoding != new.encoding) {
             descriptions.push(format!(

@@ -70,12 +70,7 @@ pub(super) struct Terms {
 impl Terms {
     pub(super) fn new(model: &str, identity: Identity, plan: &Plan, settings: &Settings) -> Self {
         let leases = plan.leases.iter().map(|name| {
-            let lease = settings
-                .resources
-                .get(*name)
-                .cloned()
-                .unwrap_or_default()
-                .lease();
+            let lease = settings.lease(name);
             ((*name).to_owned(), (lease.duration, lease.drift_percent))
         });
 

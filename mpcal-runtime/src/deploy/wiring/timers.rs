@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::adapters::adapt;
 use super::{Erased, Parameter, Start, Usage};
-use crate::deploy::cluster::ResourceSettings;
+use crate::deploy::cluster::{ResourceSettings, Settings};
 use crate::deploy::error::Result;
 use crate::deploy::node::{NodeCore, Target};
 use crate::deploy::plan::Plan;
@@ -31,6 +31,14 @@ impl ResourceSettings {
             duration: self.duration.unwrap_or(default.duration),
             drift_percent: self.drift_percent.unwrap_or(default.drift_percent),
         }
+    }
+}
+
+impl Settings {
+    /// Returns the configuration of the lease whose variable is `name`.
+    pub(in crate::deploy) fn lease(&self, name: &str) -> LeaseConfig {
+        let settings = self.resources.get(name);
+        settings.map_or_else(LeaseConfig::default, ResourceSettings::lease)
     }
 }
 

@@ -15,6 +15,7 @@ mod frames;
 mod heartbeats;
 mod initial_values;
 mod language;
+mod lease_settings;
 mod links;
 mod losses;
 mod lost_data;
