@@ -282,7 +282,7 @@ impl Startup<'_> {
 
         // `Node` closes its logs before the services end, and a service may use a late log until then.
         if let Some(wal) = core.opened_wal().filter(|_| !identity::has_late_log(&core)) {
-            tasks.node.stop_with(&wal);
+            tasks.node.watch(&wal);
         }
 
         for task in launches.services {

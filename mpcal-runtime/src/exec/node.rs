@@ -131,6 +131,8 @@ pub struct Node {
     /// The write-ahead logs that this node monitors. The node stops if any log fails, and closes all of the logs at
     /// shutdown.
     logs: Vec<Wal>,
+    /// The logs in which a value that no resource has opened is an error. A generated node checks its log itself.
+    unchecked_logs: Vec<Wal>,
     /// The callbacks that were registered with `when_ready`. `run` calls them once the archetypes have been spawned and
     /// the signal handlers are installed.
     ready: Vec<Box<dyn FnOnce() + Send>>,
@@ -160,6 +162,7 @@ impl Node {
         Self {
             stop: StopHandle::default(),
             logs: Vec::new(),
+            unchecked_logs: Vec::new(),
             ready: Vec::new(),
             shutdown_tasks: Vec::new(),
             tasks: JoinSet::new(),
@@ -183,7 +186,16 @@ impl Node {
 
     /// Makes the node watch the write-ahead log `wal`, and stop as soon as the log fails. Without this call, the node
     /// notices the failure only when an archetype next uses the log.
+    ///
+    /// While the log holds a value that no resource has opened, as after renaming a variable, an archetype that is spawned
+    /// after this call takes no step, and [`run`](Self::run) and [`join`](Self::join) fail.
     pub fn stop_with(&mut self, wal: &Wal) {
+        self.watch(wal);
+        self.unchecked_logs.push(wal.clone());
+    }
+
+    /// Like [`stop_with`](Self::stop_with), for a log whose unused values the caller has checked.
+    pub(crate) fn watch(&mut self, wal: &Wal) {
         self.logs.push(wal.clone());
     }
 
@@ -274,6 +286,11 @@ impl Node {
     /// Spawns `task`, which runs an archetype, on this node. The future is boxed so that tokio's generic spawning code
     /// is compiled once, instead of once for each archetype type.
     fn start(&mut self, task: Pin<Box<dyn Future<Output = Result<Counters, Error>> + Send>>) {
+        let (logs, stop) = (self.unchecked_logs.clone(), self.stop.clone());
+        let task = async move {
+            until_opened(&logs, &stop).await;
+            task.await
+        };
         let task = handoff::archetype(Box::pin(task.in_current_span()));
         self.tasks.spawn(host::task(task));
     }
@@ -344,6 +361,7 @@ impl Node {
 
     /// Waits until every archetype has ended, and accumulates the results in `outcome`.
     fn wait(&mut self) -> BoxFuture<'_, ()> {
+        self.refuse_unused_state();
         Box::pin(async move {
             loop {
                 let result = tokio::select! {
@@ -407,9 +425,7 @@ impl Node {
     /// Returns the first failure of an archetype or of a write-ahead log. Also fails, before it reports readiness, if one
     /// of those logs holds a value that no resource has opened, as after renaming a variable.
     pub async fn run(&mut self) -> Result<Counters, Error> {
-        if let Some(error) = self.unused_state() {
-            self.stop.stop();
-            self.outcome = Err(error);
+        if self.refuse_unused_state() {
             return self.run_until(std::future::ready(())).await;
         }
 
@@ -419,18 +435,14 @@ impl Node {
         self.run_until(signal).await
     }
 
-    /// Returns the error for stored values that no resource has opened, if there are any.
-    fn unused_state(&self) -> Option<Error> {
-        let names: Vec<String> = self.logs.iter().flat_map(Wal::never_claimed).collect();
-        if names.is_empty() {
-            return None;
-        }
-
-        Some(Error::Resource(format!(
-            "the log holds values that no resource has opened: `{}`; renamed state would start from its initial value, so \
-             open them under these names before `Node::run`, or delete them with `Wal::discard`",
-            names.join("`, `")
-        )))
+    /// Fails the node and returns `true` if its logs hold values that no resource has opened.
+    fn refuse_unused_state(&mut self) -> bool {
+        let Some(problem) = unused_state(&std::mem::take(&mut self.unchecked_logs)) else {
+            return false;
+        };
+        self.stop.stop();
+        self.outcome = Err(Error::Resource(problem));
+        true
     }
 
     pub(crate) fn call_ready_callbacks(&mut self) {
@@ -504,6 +516,34 @@ impl Default for Restarts {
             within: Duration::from_secs(60),
             pause: Duration::from_millis(100),
         }
+    }
+}
+
+/// Describes the values in `logs` that no resource has opened, if there are any.
+fn unused_state(logs: &[Wal]) -> Option<String> {
+    let names: Vec<String> = logs.iter().flat_map(Wal::never_claimed).collect();
+    (!names.is_empty()).then(|| {
+        format!(
+            "the log holds values that no resource has opened: `{}`; renamed state would start from its initial value, so \
+             open them under these names before you run or join the node, or delete them with `Wal::discard`",
+            names.join("`, `")
+        )
+    })
+}
+
+/// Waits until each value in `logs` has been opened, or the node is stopped. A program may open one archetype's resources
+/// after it has spawned another.
+async fn until_opened(logs: &[Wal], stop: &StopHandle) {
+    const INTERVAL: Duration = Duration::from_millis(10);
+    const POLLS_BEFORE_WARNING: u64 = 100;
+
+    let mut poll_count = 0;
+    while let Some(problem) = unused_state(logs).filter(|_| !stop.is_stopped()) {
+        if poll_count == POLLS_BEFORE_WARNING {
+            host::log_warning(&problem);
+        }
+        poll_count += 1;
+        host::sleep(INTERVAL).await;
     }
 }
 

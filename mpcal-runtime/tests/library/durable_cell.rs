@@ -324,6 +324,17 @@ async fn a_node_refuses_a_log_whose_value_nothing_has_opened() {
     let error = run(wal).await.unwrap_err().to_string();
     assert!(error.contains("has opened: `balance`;"), "{error}");
 
+    // `join` refuses it too, and no archetype takes a step meanwhile.
+    let wal = open_log(&path);
+    let mut node = mpcal_runtime::Node::new();
+    node.stop_with(&wal);
+    node.spawn(crate::by_hand::archetype(|_| panic!("a step is taken")));
+    tokio::time::sleep(std::time::Duration::from_millis(30)).await;
+    assert!(!node.stop_handle().is_stopped());
+    let error = node.join().await.unwrap_err().to_string();
+    assert!(error.contains("`balance`, `ledger`;"), "{error}");
+    wal.close().await.unwrap();
+
     let wal = open_log(&path);
     let _ledger = open_ledger(&wal).unwrap();
     wal.discard(&["balance".to_owned()]).await.unwrap();
