@@ -250,8 +250,10 @@ fn a_contract_changes_no_generated_code() {
     let contract = &LIBRARY[start..LIBRARY.find("mapping macro").unwrap()];
     let blank = "\n".repeat(contract.lines().count() - 1);
 
-    let rust = |edits| project(LOG, edits).expect("rust M.tla", 0, "MODEL_HASH");
-    assert_eq!(rust(&[]), rust(&[(contract, &blank)]));
+    // `crash: keeps` changes the default number of crashes, which generated code reports to a checker.
+    let stated = ("ASSUME TRUE", "ASSUME TRUE\n\\* @crashes: 1;");
+    let rust = |edits: &[_]| project(LOG, edits).expect("rust M.tla", 0, "MODEL_HASH");
+    assert_eq!(rust(&[stated]), rust(&[stated, (contract, &blank)]));
 }
 
 #[test]
