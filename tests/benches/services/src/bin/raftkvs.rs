@@ -26,7 +26,7 @@ const PUTS_PER_ROUND: usize = 200;
 /// The number of turns after which a request counts as lost.
 const MAX_TURNS: usize = 1000;
 
-impl RequestsChannel for Input<Req> {}
+impl RequestsChannel for Input<AllReq> {}
 impl ClientTimeout for Shared<bool> {}
 impl UnreliableFd for Indexed<i64, bool> {}
 impl Channel for Family<i64, Signals> {}
@@ -71,7 +71,7 @@ fn process(archetype: impl Archetype) -> Box<dyn FnMut() -> Result<()>> {
 struct Cluster {
     variables: Variables,
     processes: Vec<Box<dyn FnMut() -> Result<()>>>,
-    requests: InputSender<Req>,
+    requests: InputSender<AllReq>,
 }
 
 impl Cluster {
@@ -171,7 +171,7 @@ impl Cluster {
     fn call(&mut self, request: &Value) -> Result<Value> {
         self.variables.resp_ch.store(Slot::Uninit);
         self.requests
-            .try_send(Req::from_value(request)?)
+            .try_send(AllReq::from_value(request)?)
             .map_err(|_| "the client is busy")?;
 
         for _ in 0..MAX_TURNS {
