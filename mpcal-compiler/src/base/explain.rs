@@ -72,7 +72,7 @@ pub static EXPLANATIONS: &[Explanation] = &[
     ),
     code(
         "built-filter",
-        "A membership test names a filter, such as `{x \\in S : P(x)}`, whose predicate can fail. `verify` may apply the predicate only to the tested element, and generated code normally does the same. It would have to build the set if the filter prints, asserts or calls an operator constant, or if the definitions around the filter and the test have more than about 1,500 subexpressions. A filter and the filters that it tests share a limit of 3,000. A node would then stop if the predicate fails for any element, although `verify` may pass that step, so both the build and `verify` fail. Apply the predicate to the element directly, or split the long definitions.",
+        "A membership test names a filter, such as `{x \\in S : P(x)}`, whose predicate can fail. `verify` may apply the predicate only to the tested element, and generated code normally does the same. It would have to build the set if the filter prints or asserts, or if the definitions around the filter and the test have more than about 1,500 subexpressions. A filter and the filters that it tests share a limit of 3,000. A node would then stop if the predicate fails for any element, although `verify` may pass that step, so both the build and `verify` fail. Apply the predicate to the element directly, or split the long definitions.",
     ),
     code(
         "call-in-one-step",

@@ -85,7 +85,7 @@ Split(S) == {{x \in S : Predicate(x)}}"
         ("Has(Long(s), 1)", true),
         ("LongHas(Short(s), 1)", true),
         (r"1 \in Asserted(s)", true),
-        (r"1 \in Valid(s)", true),
+        (r"1 \in Valid(s)", false),
         (r"1 \in Short(s)", false),
         (r"1 \in Total(s)", false),
         (r"1 \in Literal(2)", false),
@@ -98,6 +98,30 @@ Split(S) == {{x \in S : Predicate(x)}}"
             is_reported,
             "{condition}"
         );
+    }
+}
+
+#[test]
+fn a_filter_that_calls_an_operator_constant_is_not_built() {
+    let definitions = r"CONSTANTS IsValid(_), Next(_)
+Valid(S) == {x \in S : IsValid(x)}
+Above(S, n) == {x \in S : 6 \div x > n}";
+    for condition in [
+        r"k \in Valid(s)",
+        r"Next(k) \in Above(s, Next(1))",
+        r"LET all == Valid(s) IN k \notin all",
+        r"{k} \subseteq Valid(s)",
+        r"{Next(k)} \subseteq Valid(s)",
+        r"{k} \subseteq {x \in s : IsValid(x)}",
+    ] {
+        let (rust, is_reported) = compile(definitions, condition);
+        assert!(!is_reported, "{condition}");
+
+        let (_, step) = rust.split_once("fn step_section").unwrap();
+        let (step, _) = step.split_once("Label::Done").unwrap();
+        for call in ["filter(", ".valid(", ".above("] {
+            assert!(!step.contains(call), "{condition}: {step}");
+        }
     }
 }
 

@@ -48,8 +48,11 @@ pub(super) fn reaches(model: &Model, e: &Expr, test: &dyn Fn(&Expr) -> bool) -> 
 
 /// Returns `true` if the node prints, asserts or calls the program's code.
 pub(super) fn has_effect(e: &Expr) -> bool {
-    matches!(e.kind, ExprKind::CallConstant(..))
-        || matches!(builtin(e), Some((Op::Print | Op::PrintT | Op::Assert, _)))
+    matches!(e.kind, ExprKind::CallConstant(..)) || prints_or_asserts(e)
+}
+
+fn prints_or_asserts(e: &Expr) -> bool {
+    matches!(builtin(e), Some((Op::Print | Op::PrintT | Op::Assert, _)))
 }
 
 /// Returns `true` if every element of `set` is in the domain of `function`.
@@ -171,6 +174,16 @@ impl Planner<'_> {
             }
             has_effect(e) || self.summary(e).is_some_and(|summary| !summary.is_pure)
         })
+    }
+
+    /// Returns `true` if the only side effects of `e` are calls of operator constants. Those are functions of their
+    /// arguments, so a repeated call costs only time.
+    pub(super) fn is_repeatable(&self, e: &Expr) -> bool {
+        let is_obstacle = |e: &Expr| {
+            let is_local_call = matches!(e.kind, ExprKind::CallBound(..));
+            prints_or_asserts(e) || (is_local_call && !self.is_pure(e))
+        };
+        self.is_pure(e) || !reaches(&self.written.model, e, &is_obstacle)
     }
 
     /// Returns `true` if `e` is pure and has no loop or recursion.

@@ -196,17 +196,24 @@ impl Planner<'_> {
             return self.simplify_call(e);
         };
         let has_plan = || operands.iter().any(|set| self.is_planned(set)) && self.is_pure(e);
+
+        // A filter that calls an operator constant must not be built either, because the call can fail.
+        let has_test = |left: &Expr, set: &Expr| {
+            self.is_planned(set) && self.is_pure(left) && self.is_repeatable(set)
+        };
         match (op, operands) {
             (Op::In | Op::NotIn | Op::SubsetEq, [left, set])
                 if !self.is_pure(left) && self.needs_evaluated_operand(left, op, set) =>
             {
                 Some(self.with_evaluated_operand(left, op, set))
             }
-            (Op::In | Op::NotIn, [element, set]) if has_plan() => {
+            (Op::In | Op::NotIn, [element, set]) if has_plan() || has_test(element, set) => {
                 let test = self.member(element, set.clone(), Mismatch::Fails);
                 Some(self.not_if(op == Op::NotIn, test))
             }
-            (Op::SubsetEq, [subset, set]) if has_plan() || self.ty(subset) != self.ty(set) => {
+            (Op::SubsetEq, [subset, set])
+                if has_plan() || self.ty(subset) != self.ty(set) || has_test(subset, set) =>
+            {
                 let name = self.declare("element", self.element_type(subset)?);
                 self.element_type(set)?;
 

@@ -9,7 +9,7 @@
 //! ```
 //!
 //! If that would repeat a scan in a loop, the copy is only the fallback of a test of the built set. A filter that is too
-//! long to copy, or has effects, would have to be built, which is the error `built-filter`.
+//! long to copy, or prints or asserts, would have to be built, which is the error `built-filter`.
 //!
 //! A filter of [`Origin::Call`] is unfolded only during simplification, from the outside in. In the first phase, its copy
 //! would lengthen the enclosing definition, which might then be too long to unfold itself.
@@ -263,11 +263,11 @@ impl<'p, 'm> Unfolder<'p, 'm> {
         if (unfolded.origin == Origin::Call) != self.unfolds_calls {
             return None;
         }
-        if !planner.is_pure(&unfolded.set) {
+        if !planner.is_repeatable(&unfolded.set) {
             // A copy could repeat an effect.
             self.refuse(
                 test.span,
-                "this set prints, asserts or calls an operator constant, so it is not unfolded",
+                "this set prints or asserts, so it is not unfolded",
             );
             return None;
         }
