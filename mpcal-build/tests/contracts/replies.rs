@@ -186,8 +186,13 @@ process (server = 2) == instance Echo(ref net[_]) mapping net[_] via ReliableLin
         );
         let relay = "net[2] := requests; answer: replies := net[self];";
         let variable = ("ref replies) {", "ref replies) variables asked = 0; {");
-        project(block, &[(relay, &body), variable])
+        let operators = ("ASSUME TRUE", "Fits(a, b) == a <= b\nSame(a, b) == a = b");
+        project(block, &[(relay, &body), variable, operators])
     };
-    testing("m <= asked").expect("verify M.tla", 1, ERROR);
-    testing("m = asked").expect("verify M.tla", 0, CORRECT);
+    for bound in ["m <= asked", r"m \in 0..asked", "Fits(m, asked)"] {
+        testing(bound).expect("verify M.tla", 1, ERROR);
+    }
+    for equality in ["m = asked", "Same(m, asked)"] {
+        testing(equality).expect("verify M.tla", 0, CORRECT);
+    }
 }

@@ -9,6 +9,7 @@ use super::{ProcessCode, RequestSets};
 use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::ir::normal::{Block, End, Jump, Normal, Step};
+use crate::ir::production;
 use crate::ir::resolved::dependencies::referenced_operators;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, ProcedureId, VariableId};
 use crate::ir::standard::Kind;
@@ -76,12 +77,12 @@ pub(crate) fn stale_answer(
     let mut is_tested = false;
     for end in code.ends() {
         if let End::If(condition, ..) = end {
-            is_tested |= dependencies.recognizes_answer(condition);
+            is_tested |= dependencies.recognizes_answer(model, condition);
         }
     }
     for step in code.steps() {
         if let Step::Await(condition) | Step::If(condition, ..) = step {
-            is_tested |= dependencies.recognizes_answer(condition);
+            is_tested |= dependencies.recognizes_answer(model, condition);
         }
     }
     (!is_tested).then_some(link)
@@ -260,6 +261,30 @@ struct Dependencies {
     variables: BTreeMap<VariableId, BTreeSet<Origin>>,
 }
 
+/// Returns `true` if `e` tests for equality, or for membership in a set other than an interval.
+fn is_equality(e: &Expr) -> bool {
+    let ExprKind::Builtin(operator, operands) = &e.kind else {
+        return false;
+    };
+    match (operator.id, &operands[..]) {
+        (Op::Equal | Op::NotEqual, _) => true,
+        (Op::In | Op::NotIn, [_, set]) => {
+            !matches!(&set.kind, ExprKind::Builtin(inner, _) if inner.id == Op::Range)
+        }
+        _ => false,
+    }
+}
+
+/// Returns `true` if [`is_equality`] holds for a node of `e`, or of an operator that `e` can call.
+fn reaches_equality(model: &Model, e: &Expr) -> bool {
+    let mut is_found = false;
+    production::walk(model, vec![e], &mut |e, pending| {
+        is_found |= is_equality(e);
+        e.each_child(&mut |child| pending.push(child));
+    });
+    is_found
+}
+
 impl Dependencies {
     fn new(storage: &ProcessStorage<'_>, code: &ProcessCode<'_>, requests: VariableId) -> Self {
         let is_plain = |id| {
@@ -370,15 +395,18 @@ impl Dependencies {
 
     /// Returns `true` if `condition` compares a message with a request or with durable state. An order counts only for
     /// durable state, such as a sequence number: `m.amount <= request.limit` holds for other requests too.
-    fn recognizes_answer(&self, condition: &Expr) -> bool {
+    fn recognizes_answer(&self, model: &Model, condition: &Expr) -> bool {
         condition.any(&mut |e: &Expr| {
             let (operands, is_order) = match &e.kind {
                 ExprKind::Builtin(operator, operands) => match operator.id {
-                    Op::Equal | Op::NotEqual | Op::In | Op::NotIn => (operands, false),
+                    Op::Equal | Op::NotEqual | Op::In | Op::NotIn => (operands, !is_equality(e)),
                     Op::Less | Op::LessEqual | Op::Greater | Op::GreaterEqual => (operands, true),
                     _ => return false,
                 },
-                ExprKind::Call(_, operands) => (operands, false),
+                ExprKind::Call(id, operands) => {
+                    let body = &model.operators[id.index()].body;
+                    (operands, !reaches_equality(model, body))
+                }
                 _ => return false,
             };
 
