@@ -43,8 +43,8 @@ pub(super) struct Run {
     /// Start the nodes of this cluster file, instead of those that the program proposes.
     #[arg(long, value_name = "FILE")]
     cluster: Option<PathBuf>,
-    /// Keep each node's data in a subdirectory of this directory. Without it, each run is a new cluster, which starts
-    /// from the initial values in a new temporary directory.
+    /// Keep each node's data in a subdirectory of this directory. Without it, each run is a new cluster in a temporary
+    /// directory, unless the cluster file names `data`.
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
     /// Run this executable as each node, and build nothing.

@@ -324,15 +324,28 @@ async fn a_node_refuses_a_log_whose_value_nothing_has_opened() {
     let error = run(wal).await.unwrap_err().to_string();
     assert!(error.contains("has opened: `balance`;"), "{error}");
 
-    // `join` refuses it too, and no archetype takes a step meanwhile.
+    // `join` refuses it too, and an archetype takes no step until the values are opened.
+    let step_count = Arc::new(AtomicI64::new(0));
+    let spawn = async |wal: &Wal| {
+        let mut node = mpcal_runtime::Node::new();
+        node.stop_with(wal);
+        let counter = step_count.clone();
+        node.spawn(crate::by_hand::archetype(move |_| {
+            counter.fetch_add(1, Ordering::SeqCst);
+            Ok(true)
+        }));
+        tokio::time::sleep(Duration::from_millis(30)).await;
+        node
+    };
     let wal = open_log(&path);
-    let mut node = mpcal_runtime::Node::new();
-    node.stop_with(&wal);
-    node.spawn(crate::by_hand::archetype(|_| panic!("a step is taken")));
-    tokio::time::sleep(std::time::Duration::from_millis(30)).await;
-    assert!(!node.stop_handle().is_stopped());
-    let error = node.join().await.unwrap_err().to_string();
+    let error = spawn(&wal).await.join().await.unwrap_err().to_string();
     assert!(error.contains("`balance`, `ledger`;"), "{error}");
+
+    let mut node = spawn(&wal).await;
+    assert_eq!(step_count.load(Ordering::SeqCst), 0);
+    drop(Account::open(&wal));
+    node.join().await.unwrap();
+    assert_eq!(step_count.load(Ordering::SeqCst), 1);
     wal.close().await.unwrap();
 
     let wal = open_log(&path);
