@@ -233,6 +233,19 @@ fn a_tested_operand_has_its_effect_once() {
 }
 
 #[test]
+fn a_subset_test_asserts_only_at_the_elements_of_the_subset() {
+    for options in modes().iter().filter(|options| !options.unoptimized) {
+        for subset in ["{k}", "{Print(k, k)}"] {
+            let test = format!(r"{subset} \subseteq {{x \in s : Assert(x > 0, 0)}}");
+            let (rust, _) = compile_with("", &test, options.clone());
+
+            assert!(!rust.contains("rt::filter("), "{rust}");
+            assert_eq!(rust.matches("rt::assert_that").count(), 1, "{rust}");
+        }
+    }
+}
+
+#[test]
 fn a_test_that_the_types_decide_cannot_fail() {
     for options in modes().into_iter().filter(|options| !options.untyped) {
         for set in ["Int", "{}", r"Int \cup {}"] {

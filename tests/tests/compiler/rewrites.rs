@@ -5,7 +5,7 @@ use mpcal_tests::fuzz::rewrites::{Case, compare};
 use mpcal_tests::tier::scale;
 
 /// Steps that a rewrite once got wrong.
-const REGRESSIONS: [&str; 60] = [
+const REGRESSIONS: [&str; 62] = [
     r"mixed := {x \in DOMAIN f : x /= j}; out := ToString(mixed)",
     r"out := ToString(\E x \in {y \in t : y = k \/ y = 6 \div j} : k \in DOMAIN f /\ x = f[k])",
     "mixed := LET Values(map) == Range(map) IN Values(f); out := ToString(mixed)",
@@ -77,6 +77,8 @@ const REGRESSIONS: [&str; 60] = [
     r"out := ToString({1} \in {x \in SUBSET (1..40) : \A y \in SUBSET (1..40) : Cardinality(x) <= Cardinality(y)})",
     r"out := ToString(LET Best(all) == {x \in all : \A y \in all : Cardinality(x) <= Cardinality(y)} IN {41} \in Best(SUBSET (1..40)))",
     r"out := ToString((IF Assert(TRUE, 0) THEN 2 ELSE 0) \in {x \in 1..3 : \A y \in 1..3 : 6 \div (x - 3) >= 6 \div (y - 3)})",
+    r"out := ToString({2} \subseteq {x \in 0..3 : Assert(x > 0, 0)})",
+    r"out := ToString(s \subseteq {x \in t : Assert(x > 1, 0)})",
     r"out := ToString((IF Assert(TRUE, 0) THEN {2} ELSE s) \subseteq {x \in 0..3 : 6 \div x > 0})",
 ];
 

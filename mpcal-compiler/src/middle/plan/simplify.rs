@@ -2,7 +2,9 @@
 
 use super::inline::{Demand, MAX_CALL_DEPTH};
 use super::membership::Mismatch;
-use super::terms::{as_emptiness_test, as_loop, as_loop_mut, as_simple_loop, builtin, mirrored};
+use super::terms::{
+    as_emptiness_test, as_filter, as_loop, as_loop_mut, as_simple_loop, builtin, mirrored,
+};
 use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
 use crate::ir::production::constants_of;
@@ -212,16 +214,28 @@ impl Planner<'_> {
                 Some(self.not_if(op == Op::NotIn, test))
             }
             (Op::SubsetEq, [subset, set])
-                if has_plan() || self.ty(subset) != self.ty(set) || has_test(subset, set) =>
+                if has_plan()
+                    || has_test(subset, set)
+                    || as_filter(set).is_some()
+                    || self.ty(subset) != self.ty(set) =>
             {
-                let name = self.declare("element", self.element_type(subset)?);
-                self.element_type(set)?;
+                // The checker does not build a filter here, whatever its type and its effects.
+                let element = self.element_type(subset);
+                let is_typed = element.is_some() && self.element_type(set).is_some();
+                if !is_typed && as_filter(set).is_none() {
+                    return None;
+                }
+                let name = self.declare("element", element.unwrap_or(Type::Value));
 
                 let mut definitions = Vec::new();
                 let mut set = set.clone();
                 self.pin_superset(&mut set, &mut definitions);
                 let test = self.member(&self.name(name), set, Mismatch::IsAbsent);
-                let all = self.plan_quantifier(Quantifier::ForAll, name, subset.clone(), &test);
+                let all = if is_typed {
+                    self.plan_quantifier(Quantifier::ForAll, name, subset.clone(), &test)
+                } else {
+                    self.quantified(Quantifier::ForAll, name, subset.clone(), test)
+                };
                 Some(self.let_in(definitions, all))
             }
             (Op::Cardinality, [set]) if has_plan() => Some(self.size(set.clone())),
