@@ -69,6 +69,16 @@ pub(crate) fn walk<'m>(
     }
 }
 
+/// Returns `true` if `test` holds for a node of `e` or of an operator that `e` can call.
+pub(crate) fn reaches(model: &Model, e: &Expr, test: &dyn Fn(&Expr) -> bool) -> bool {
+    let mut is_found = false;
+    walk(model, vec![e], &mut |e, pending| {
+        is_found |= test(e);
+        e.each_child(&mut |child| pending.push(child));
+    });
+    is_found
+}
+
 /// Returns the outermost expressions that a production node evaluates, apart from the definitions of operators.
 pub(crate) fn roots<'m>(model: &'m Model, normal: &'m Normal) -> Vec<&'m Expr> {
     let plain: HashSet<ArchetypeId> = model

@@ -9,7 +9,7 @@ use super::{ProcessCode, RequestSets};
 use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::ir::normal::{Block, End, Jump, Normal, Step};
-use crate::ir::production;
+use crate::ir::production::reaches;
 use crate::ir::resolved::dependencies::referenced_operators;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, ProcedureId, VariableId};
 use crate::ir::standard::Kind;
@@ -275,16 +275,6 @@ fn is_equality(e: &Expr) -> bool {
     }
 }
 
-/// Returns `true` if [`is_equality`] holds for a node of `e`, or of an operator that `e` can call.
-fn reaches_equality(model: &Model, e: &Expr) -> bool {
-    let mut is_found = false;
-    production::walk(model, vec![e], &mut |e, pending| {
-        is_found |= is_equality(e);
-        e.each_child(&mut |child| pending.push(child));
-    });
-    is_found
-}
-
 impl Dependencies {
     fn new(storage: &ProcessStorage<'_>, code: &ProcessCode<'_>, requests: VariableId) -> Self {
         let is_plain = |id| {
@@ -405,7 +395,7 @@ impl Dependencies {
                 },
                 ExprKind::Call(id, operands) => {
                     let body = &model.operators[id.index()].body;
-                    (operands, !reaches_equality(model, body))
+                    (operands, !reaches(model, body, &is_equality))
                 }
                 _ => return false,
             };

@@ -6,7 +6,6 @@
 use std::cell::RefCell;
 
 use super::build::set_of;
-use super::effects::reaches;
 use super::terms::{
     as_filter, as_loop_mut, as_simple_loop, builtin, children, conjuncts, mentions, mirrored,
 };
@@ -14,6 +13,7 @@ use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
 use crate::ir::evaluation::SetLoop;
 use crate::ir::normal::{End, Step};
+use crate::ir::production::reaches;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition, OperatorId};
 use crate::ir::types::Type;
 use crate::middle::strictness::{self, Strictness, code_of};

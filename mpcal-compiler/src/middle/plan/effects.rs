@@ -7,7 +7,7 @@ use super::terms::{
 };
 use super::{Callee, Intrinsic, Planner};
 use crate::base::operators::Op;
-use crate::ir::production;
+use crate::ir::production::reaches;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition, Model, OperatorId};
 use crate::ir::types::Type;
 use crate::middle::strictness::Strictness;
@@ -34,16 +34,6 @@ pub(super) fn is_recursive(model: &Model, id: OperatorId) -> bool {
     let definition = &model.operators[id.index()];
     let is_call = |e: &Expr| matches!(e.kind, ExprKind::Call(callee, _) | ExprKind::OperatorRef(callee) if callee == id);
     definition.recursive && reaches(model, &definition.body, &is_call)
-}
-
-/// Returns `true` if `test` holds for a node of `e` or of an operator that `e` can call.
-pub(super) fn reaches(model: &Model, e: &Expr, test: &dyn Fn(&Expr) -> bool) -> bool {
-    let mut is_found = false;
-    production::walk(model, vec![e], &mut |e, pending| {
-        is_found |= test(e);
-        pending.extend(children(e));
-    });
-    is_found
 }
 
 /// Returns `true` if the node prints, asserts or calls the program's code.

@@ -9,6 +9,7 @@ use super::{Intrinsic, Planner};
 use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::front::community::built_in_name;
+use crate::ir::production::reaches;
 use crate::ir::resolved::{Definition, Expr, ExprKind};
 use crate::ir::types::Type;
 use crate::syntax::ast::Quantifier;
@@ -29,9 +30,7 @@ impl Planner<'_> {
         // A configuration can replace the body of a built-in operator, or an operator that it uses.
         let model = &self.written.model;
         let is_foreign = |e: &Expr| !self.is_built_in(e.span);
-        if !self.is_built_in(definition.span)
-            || super::effects::reaches(model, &definition.body, &is_foreign)
-        {
+        if !self.is_built_in(definition.span) || reaches(model, &definition.body, &is_foreign) {
             return None;
         }
 

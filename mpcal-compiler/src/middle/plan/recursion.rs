@@ -1,8 +1,9 @@
 //! The shape of a recursion, on which the back end and the cost analysis must agree.
 
-use super::effects::{has_effect, reaches};
+use super::effects::has_effect;
 use super::terms::{as_loop, builtin, children, is_name, is_same, mentions};
 use crate::base::operators::Op;
+use crate::ir::production::reaches;
 use crate::ir::resolved::{Expr, ExprKind, Model, OperatorId};
 
 pub(crate) fn is_call_of(e: &Expr, id: OperatorId) -> bool {

@@ -16,13 +16,13 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::effects::reaches;
 use super::inline::MAX_CALL_DEPTH;
 use super::terms::{as_attempt, as_filter, as_loop, builtin, children, mentions, node_count};
 use super::{INLINING_BUDGET, Planner};
 use crate::base::diagnostic::Diagnostic;
 use crate::base::operators::Op;
 use crate::base::source::Span;
+use crate::ir::production::reaches;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, LetDefinition};
 use crate::ir::types::Type;
 
