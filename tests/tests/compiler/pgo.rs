@@ -268,11 +268,21 @@ fn systems_have_the_states_of_the_published_translation() {
     }
 }
 
-/// The systems that have a dynamic `Value`, each with the reason.
+/// The names that have a dynamic `Value`, by system.
 const UNTYPED: &[(&str, &str)] = &[
-    ("NestedCRDTImpl", "constants without a configuration"),
-    ("replicated_kv", "a variable that nothing assigns"),
-    ("shopcart", "an archetype without an instance"),
+    // These constants have no configuration.
+    (
+        "NestedCRDTImpl",
+        "ABORT_ACK ABORT_REQ COMBINE_FN COMMIT_ACK COMMIT_REQ EMPTY_CELL PRECOMMIT_ACK PRECOMMIT_REQ READ_ACK READ_REQ \
+         UPDATE_FN VIEW_FN WRITE_ACK WRITE_REQ ZERO_VALUE",
+    ),
+    // Nothing assigns `ok`, whose value reaches the others.
+    (
+        "replicated_kv",
+        "clientMailboxes clients getResp ok out outside putResp",
+    ),
+    // Their archetype has no instance.
+    ("shopcart", "crdt in out"),
 ];
 
 /// The variables that some path puts into a record before it assigns them, each with its system.
@@ -296,8 +306,10 @@ fn systems_compile_to_rust() {
                     .iter()
                     .any(|(system, variable)| *system == stem && line.contains(variable));
             }
-            line.starts_with("warning[untyped]")
-                && UNTYPED.iter().any(|(system, _)| *system == stem)
+            let listed = UNTYPED.iter().filter(|(system, _)| *system == stem);
+            listed
+                .flat_map(|(_, names)| names.split(' '))
+                .any(|name| line.starts_with(&format!("warning[untyped]: `{name}`")))
         };
         let unexpected = report
             .lines()
