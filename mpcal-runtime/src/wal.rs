@@ -37,6 +37,7 @@ mod opaque_sets;
 mod pause;
 mod presence;
 mod read;
+mod reclaim;
 mod record;
 mod recovery;
 mod schema;
@@ -68,6 +69,7 @@ pub(crate) use self::entry::encode_in_chunks;
 use self::files::LogFiles;
 use self::log_file::{LogFile, Observer};
 use self::read::LogContents;
+use self::reclaim::Reclamation;
 use self::schema::Migrations;
 pub(crate) use self::schema::{
     Converter, Layout, Outline, PAYLOAD, Records, ResourceTypes, resolve,
@@ -113,6 +115,9 @@ pub struct WalConfig {
     ///
     /// If the last snapshot is larger, its size is the threshold instead. Compaction writes a snapshot of the current
     /// values in the background, while the log continues in a new file.
+    ///
+    /// A log of at least a sixteenth of this size is also compacted once half of it is obsolete, as after a large
+    /// deletion. That needs a timer, so it does not happen on a custom [`Host`](crate::host::Host).
     pub compact_at: u64,
     /// The number of unwritten bytes at which critical sections wait before they commit (backpressure). Default: 64
     /// MiB.
@@ -306,6 +311,9 @@ struct WalInner {
     /// The number of [holds](cut::FlushHold) that keep the log from starting a write.
     hold_count: AtomicU64,
     scrubbing: Scrubbing,
+    reclamation: Reclamation,
+    /// The length in bytes of the snapshot and the records in all of the log's files. The storage updates it.
+    length: Arc<AtomicU64>,
     /// The length in bytes of the torn tail that was discarded when the log was opened.
     torn: u64,
     /// The position of the last record that the log had when it was opened.
@@ -430,14 +438,7 @@ impl Wal {
             config.max_waiting,
         ));
         inner.path.get_or_init(|| path.to_owned());
-        let mut log = LogFile::new(
-            files.clone(),
-            opened,
-            inner.flushed(),
-            config,
-            observer,
-            lock,
-        );
+        let mut log = LogFile::new(files.clone(), opened, &inner, config, observer, lock);
         if is_migrated {
             log.rewrite(&inner, config.schema)?;
         }
@@ -460,6 +461,8 @@ impl Wal {
             })
         });
         log.watch_recovered()?;
+        let frozen_until = log.header().older_format.map_or(0, |_| inner.recovered);
+        inner.reclamation.enable(config.compact_at, frozen_until);
         inner.watch_files()?;
         Ok(Self::start(inner, log))
     }
@@ -774,6 +777,8 @@ impl WalInner {
             is_check_due: AtomicBool::new(false),
             hold_count: AtomicU64::new(0),
             scrubbing: Scrubbing::default(),
+            reclamation: Reclamation::default(),
+            length: Arc::new(AtomicU64::new(found.length)),
             torn: found.torn,
             recovered: found.last,
             nonce,

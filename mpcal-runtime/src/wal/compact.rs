@@ -32,7 +32,7 @@ const REQUEST_NAME: &str = "compaction/request";
 impl Wal {
     /// Compacts the log now, and waits until the obsolete files are removed. Critical sections keep committing.
     ///
-    /// A log compacts itself as it grows. Call this to free disk space at once after a large deletion.
+    /// A log compacts itself as it grows, and some time after a large deletion. Call this to free disk space at once.
     ///
     /// # Errors
     /// Fails if the snapshot cannot be written, which loses no data, or if the log has failed or is closed.

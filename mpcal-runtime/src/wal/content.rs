@@ -133,6 +133,13 @@ impl ResourceContent {
         Some(())
     }
 
+    /// Returns the total length of the changes, including those that are only in the log's files.
+    pub(super) fn byte_count(&self) -> usize {
+        let in_memory = self.chunks.iter().map(Vec::len);
+        let in_files = self.extents.iter().map(Extent::length);
+        in_memory.chain(in_files).sum()
+    }
+
     /// Returns `true` if all changes are in memory.
     pub(super) fn is_loaded(&self) -> bool {
         self.extents.is_empty()

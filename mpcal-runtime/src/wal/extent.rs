@@ -95,6 +95,14 @@ impl Extent {
         }
     }
 
+    /// Returns the length of the change in bytes.
+    pub(super) fn length(&self) -> usize {
+        match self {
+            Self::Plain(span) => span.length,
+            Self::Packed(_, range) => range.len(),
+        }
+    }
+
     /// Replaces the contents of `change` with the change.
     pub(super) fn read(&self, change: &mut Vec<u8>) -> io::Result<()> {
         let (body, range) = match self {

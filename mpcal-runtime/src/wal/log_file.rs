@@ -4,13 +4,14 @@
 use std::io::{self, SeekFrom};
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures_util::FutureExt;
 use tokio::sync::oneshot::{self, error::TryRecvError};
 
 use super::compact::compact;
 use super::cut::LogEnd;
-use super::files::{ActiveSegment, LogFiles, OpenedLog, is_shortage};
+use super::files::{ActiveSegment, LogFiles, OpenedLog, is_shortage, with_path};
 use super::presence::Presence;
 use super::record::{FILE_HEADER_LEN, FileHeader};
 use super::watermark::WatermarkFile;
@@ -35,6 +36,8 @@ pub(super) struct LogFile {
     /// The length in bytes of the active file, including the zeros that are written after the last record to
     /// preallocate space for further records.
     allocated_length: u64,
+    /// The counter [`WalInner::length`].
+    total_length: Arc<AtomicU64>,
     compact_at: u64,
     /// The number of bytes of records written since the last compaction started, without packing.
     bytes_since_snapshot: u64,
@@ -58,7 +61,7 @@ impl LogFile {
     pub(super) fn new(
         files: LogFiles,
         opened: OpenedLog,
-        opened_at: u64,
+        inner: &WalInner,
         config: &WalConfig,
         observer: Observer,
         lock: Box<dyn Send>,
@@ -78,12 +81,13 @@ impl LogFile {
             files,
             active,
             allocated_length,
+            total_length: inner.length.clone(),
             compact_at,
             bytes_since_snapshot,
             compaction_threshold,
             compaction: None,
             cancel: None,
-            opened_at,
+            opened_at: inner.flushed(),
             observer,
             watermark: None,
             _lock: lock,
@@ -127,6 +131,7 @@ impl LogFile {
             FILE_HEADER_LEN as u64 + snapshot_length,
         )?;
         self.presence.start_file(true);
+        self.total_length.store(snapshot_length, Ordering::Relaxed);
         (
             self.allocated_length,
             self.bytes_since_snapshot,
@@ -166,8 +171,10 @@ impl LogFile {
             started => started?,
         };
         self.bytes_since_snapshot = 0;
+        let replaced_length = self.total_length.load(Ordering::Relaxed);
+        inner.reclamation.begin_compaction(header.after);
 
-        let inner = inner.clone();
+        let log = inner.clone();
         let files = self.files.clone();
         let observer = self.observer.clone();
         let (done, compaction) = oneshot::channel();
@@ -178,9 +185,9 @@ impl LogFile {
         let spawned = host::run_apart("wal-compact", async move {
             let mut keep_going = || {
                 observer();
-                !inner.has_stopped()
+                !log.has_stopped()
             };
-            let compacted = AssertUnwindSafe(compact(&inner, &files, header, &mut keep_going));
+            let compacted = AssertUnwindSafe(compact(&log, &files, header, &mut keep_going));
             let result = tokio::select! {
                 biased;
                 result = compacted.catch_unwind() => {
@@ -192,13 +199,20 @@ impl LogFile {
                 }
             };
 
+            if let Ok(snapshot_length) = result {
+                log.length.fetch_add(snapshot_length, Ordering::Relaxed);
+                log.length.fetch_sub(replaced_length, Ordering::Relaxed);
+            }
+            log.reclamation.end_compaction();
+
             answer(requests, result.as_ref().map(|_| ()));
             // The receiver may have been dropped if the log is closed.
             let _ = done.send(result);
-            inner.wake_for_requests();
+            log.wake_for_requests();
         });
 
         if let Err(error) = spawned {
+            inner.reclamation.end_compaction();
             self.compaction = None;
             self.postpone(&error);
         }
@@ -255,6 +269,8 @@ impl Storage for LogFile {
             });
         }
         self.active.length += bytes.len() as u64;
+        self.total_length
+            .fetch_add(bytes.len() as u64, Ordering::Relaxed);
         self.presence.record_append(bytes, self.active.length);
         let ahead = PREALLOCATED_BYTES.min(self.compact_at);
         if self.active.length > self.allocated_length {

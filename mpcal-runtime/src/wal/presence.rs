@@ -120,7 +120,7 @@ impl Presence {
         self.stride = 1;
     }
 
-    fn path_of(&self, active: &ActiveSegment) -> PathBuf {
+    pub(super) fn path_of(&self, active: &ActiveSegment) -> PathBuf {
         if self.is_first_active {
             self.files.first().to_owned()
         } else {
@@ -223,7 +223,8 @@ fn require(path: &Path, is_intact: impl FnOnce(&Path) -> io::Result<bool>) -> io
 }
 
 impl WalInner {
-    /// Makes the writer thread check the log's files periodically, and schedules their scrubs. A simulated disk has no such timer.
+    /// Makes the writer thread check the log's files periodically, and schedules their scrubs and their
+    /// reclamation. A simulated disk has no such timer.
     pub(super) fn watch_files(self: &Arc<Self>) -> io::Result<()> {
         if !host::is_os() {
             return Ok(());
@@ -239,6 +240,7 @@ impl WalInner {
             log.is_check_due.store(true, Ordering::Release);
             log.work.notify_one();
             log.scrub_if_due();
+            log.reclaim_if_due();
             true
         })
     }

@@ -30,6 +30,8 @@ pub(super) struct LogContents {
     pub(super) torn: u64,
     /// The length in bytes that the records after the snapshot would have without packing.
     pub(super) plain_length: u64,
+    /// The length in bytes of the snapshot and the valid records, as they are stored.
+    pub(super) length: u64,
 }
 
 /// The minimum number of bytes per read from a file.
@@ -274,6 +276,7 @@ impl LogContents {
                         self.last = head.positions.last();
                         self.plain_length += plain_length;
                     }
+                    self.length += total_length as u64;
                     reader.skip(total_length);
                 }
                 Err(RecordFault::Torn) if at >= snapshot_end => {
