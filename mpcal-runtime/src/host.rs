@@ -60,7 +60,7 @@ pub(crate) use self::network::{
 use self::os::Os;
 #[doc(hidden)]
 pub use self::os::raise_open_file_limit;
-pub(crate) use self::os::{create_private_file, handoff, on_each_tick};
+pub(crate) use self::os::{create_private_file, file_size_limit, handoff, on_each_tick};
 pub(crate) use crate::base::warning::log_warning;
 
 /// A boxed future that can be sent to another thread.

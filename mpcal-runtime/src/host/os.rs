@@ -24,6 +24,7 @@ use tokio::time::Instant;
 use self::blocking::Permit;
 use self::files::FileSystem;
 pub(crate) use self::files::create_private_file;
+pub(crate) use self::open_files::file_size_limit;
 pub use self::open_files::raise_open_file_limit;
 pub(super) use self::resolver::resolve;
 pub(crate) use self::ticker::on_each_tick;

@@ -15,7 +15,7 @@ use tokio::sync::oneshot;
 
 use super::catalog::CatalogEntry;
 use super::entry::Entry;
-use super::files::LogFiles;
+use super::files::{LogFiles, with_path};
 use super::record::{self, FILE_HEADER_LEN, FileHeader};
 use super::{Wal, WalInner};
 use crate::host::{self, Access, DiskFile};
@@ -116,8 +116,9 @@ pub(super) async fn compact(
     if result.is_ok() && !inner.wait_resumed().await {
         result = Err(io::ErrorKind::Interrupted.into());
     }
-    let snapshot_length =
-        result.inspect_err(|_| drop(files.disk.remove(&files.temporary_path())))?;
+    let snapshot_length = result
+        .inspect_err(|_| drop(files.disk.remove(&files.temporary_path())))
+        .map_err(with_path(&files.temporary_path()))?;
 
     let replace = || files.disk.rename(&files.temporary_path(), files.first());
     files.disk.free_after(files.first(), &replace)?;

@@ -138,7 +138,8 @@ impl LogFiles {
 
     /// Fsyncs the log's directory, so that created, renamed and removed files survive a power loss.
     pub(super) fn sync(&self) -> io::Result<()> {
-        self.disk.sync_directory(self.directory())
+        let synced = self.disk.sync_directory(self.directory());
+        synced.map_err(with_path(self.directory()))
     }
 
     /// Returns the numbers of the existing segments, in ascending order.
@@ -164,10 +165,11 @@ impl LogFiles {
 
     /// Creates and syncs a file that holds only `header`. After a [shortage](is_shortage), the file is absent or empty.
     pub(super) fn create(&self, path: &Path, header: FileHeader) -> io::Result<ActiveSegment> {
-        let mut file = self.disk.open(path, Access::Create)?;
+        let opened = self.disk.open(path, Access::Create);
+        let mut file = opened.map_err(with_path(path))?;
         let mut initialize = || {
-            file.write_all(&header.bytes())?;
-            file.sync()?;
+            file.write_all(&header.bytes()).map_err(with_path(path))?;
+            file.sync().map_err(with_path(path))?;
             self.sync()
         };
 
@@ -176,7 +178,7 @@ impl LogFiles {
                 // The log continues in the previous file, and recovery would ignore those records if this header
                 // survived. Truncating needs no further descriptor. Its failure must not pass for a shortage.
                 let emptied = file.set_length(0).and_then(|()| file.sync());
-                emptied.map_err(io::Error::other)?;
+                emptied.map_err(io::Error::other).map_err(with_path(path))?;
             }
             return Err(error);
         }

@@ -140,6 +140,57 @@ impl LogFile {
         Ok(())
     }
 
+    /// Writes `bytes` after the records of the active file.
+    fn write_records(&mut self, bytes: &[u8]) -> io::Result<()> {
+        if let Err(error) = self.active.file.write_all(bytes) {
+            // A second attempt must overwrite the part that was written.
+            let rewound = self.active.file.seek(SeekFrom::Start(self.active.length));
+            return Err(if rewound.is_ok() {
+                error
+            } else {
+                io::Error::other(error)
+            });
+        }
+
+        let length = bytes.len() as u64;
+        self.active.length += length;
+        self.total_length.fetch_add(length, Ordering::Relaxed);
+        self.presence.record_append(bytes, self.active.length);
+
+        let ahead = PREALLOCATED_BYTES.min(self.compact_at);
+        if self.active.length > self.allocated_length {
+            self.allocated_length = self.active.length;
+            // Preallocation does not pay after a large write, whose fsync is slow anyway.
+            if length < ahead / 8 {
+                self.preallocate(ahead)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes up to `length` zeros after the records. They only save time, so a lack of room for them is no error.
+    fn preallocate(&mut self, length: u64) -> io::Result<()> {
+        // A write beyond the process's limit raises `SIGXFSZ`, which kills the process by default.
+        let limit = host::file_size_limit().filter(|_| host::is_os());
+        let room = limit.map_or(length, |limit| limit.saturating_sub(self.active.length));
+
+        match write_zeros(&mut *self.active.file, length.min(room) as usize) {
+            Err(error) if is_shortage(&error) || error.kind() == io::ErrorKind::FileTooLarge => {}
+            written => written?,
+        }
+
+        // The records are written, so an error must not lead to a second attempt.
+        let rewound = self.active.file.seek(SeekFrom::Start(self.active.length));
+        rewound.map_err(io::Error::other)?;
+        self.allocated_length += length;
+        Ok(())
+    }
+
+    /// Prefixes `error` with the path of the active file.
+    fn of_active_file(&self, error: io::Error) -> io::Error {
+        with_path(&self.presence.path_of(&self.active))(error)
+    }
+
     /// Starts a new log file (segment) for the records after the sequence number `last`, so that the older files can be
     /// compacted. Returns the file header that the compaction's snapshot must use.
     fn start_segment(&mut self, last: u64) -> io::Result<FileHeader> {
@@ -259,39 +310,13 @@ impl Storage for LogFile {
         if self.active.header.older_format.is_some() && !bytes.is_empty() {
             self.start_segment(self.opened_at)?;
         }
-        if let Err(error) = self.active.file.write_all(bytes) {
-            // A second attempt must overwrite the part that was written.
-            let rewound = self.active.file.seek(SeekFrom::Start(self.active.length));
-            return Err(if rewound.is_ok() {
-                error
-            } else {
-                io::Error::other(error)
-            });
-        }
-        self.active.length += bytes.len() as u64;
-        self.total_length
-            .fetch_add(bytes.len() as u64, Ordering::Relaxed);
-        self.presence.record_append(bytes, self.active.length);
-        let ahead = PREALLOCATED_BYTES.min(self.compact_at);
-        if self.active.length > self.allocated_length {
-            self.allocated_length = self.active.length;
-            // Preallocation does not pay after a large write, whose fsync is slow anyway.
-            if (bytes.len() as u64) < ahead / 8 {
-                match write_zeros(&mut *self.active.file, ahead as usize) {
-                    Err(error) if is_shortage(&error) => {}
-                    written => written?,
-                }
-                // The records are written, so an error must not lead to a second attempt.
-                let rewound = self.active.file.seek(SeekFrom::Start(self.active.length));
-                rewound.map_err(io::Error::other)?;
-                self.allocated_length += ahead;
-            }
-        }
-        Ok(())
+        let written = self.write_records(bytes);
+        written.map_err(|error| self.of_active_file(error))
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        self.active.file.sync()
+        let synced = self.active.file.sync();
+        synced.map_err(|error| self.of_active_file(error))
     }
 }
 

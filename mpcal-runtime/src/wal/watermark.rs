@@ -127,7 +127,10 @@ impl StoredWatermark {
 }
 
 /// The open file of a log's watermark.
-pub(super) struct WatermarkFile(Box<dyn DiskFile>);
+pub(super) struct WatermarkFile {
+    file: Box<dyn DiskFile>,
+    path: PathBuf,
+}
 
 impl WatermarkFile {
     /// Opens or creates the file for a recovered log, whose last record has the position `last` and follows `header`.
@@ -142,23 +145,25 @@ impl WatermarkFile {
         let position = last.saturating_sub(1);
 
         if let StoredWatermark::Valid(watermark) = stored {
-            let mut file = Self(
-                files
-                    .disk
-                    .open(&path, Access::Write)
-                    .map_err(with_path(&path))?,
-            );
-            file.advance(header, position.max(watermark.position))?;
-            return Ok(file);
+            let file = files.disk.open(&path, Access::Write);
+            let file = file.map_err(with_path(&path))?;
+            let mut opened = Self { file, path };
+            opened.advance(header, position.max(watermark.position))?;
+            return Ok(opened);
         }
 
         // The rename ensures that a crash leaves a valid watermark or none.
-        let mut file = Self(files.disk.open(&files.temporary_path(), Access::Create)?);
-        file.advance(header, position)?;
-        file.0.sync()?;
-        files.disk.rename(&files.temporary_path(), &path)?;
+        let temporary = files.temporary_path();
+        let file = files.disk.open(&temporary, Access::Create);
+        let file = file.map_err(with_path(&temporary))?;
+        let mut created = Self { file, path };
+        created.advance(header, position)?;
+        created.file.sync().map_err(with_path(&temporary))?;
+
+        let renamed = files.disk.rename(&temporary, &created.path);
+        renamed.map_err(with_path(&temporary))?;
         files.sync()?;
-        Ok(file)
+        Ok(created)
     }
 
     /// Records that the segment with the given header has been flushed up to `position`.
@@ -168,7 +173,8 @@ impl WatermarkFile {
             segment: header.number,
             position,
         };
-        self.0.rewind()?;
-        self.0.write_all(&watermark.encode())
+        self.file.rewind().map_err(with_path(&self.path))?;
+        let written = self.file.write_all(&watermark.encode());
+        written.map_err(with_path(&self.path))
     }
 }

@@ -1,4 +1,4 @@
-//! Tests of a write-ahead log whose disk runs short of space or file descriptors during a compaction.
+//! Tests of a write-ahead log whose disk runs short of space or file descriptors, or limits the size of files.
 
 use std::ffi::OsString;
 use std::io::{self, Read, Seek, SeekFrom, Write};
@@ -235,5 +235,58 @@ async fn a_shortage_only_postpones_the_compaction() {
         let outcome = tokio::spawn(run).await.unwrap();
         outcome.unwrap_or_else(|error| panic!("{shortage:?}: {error}"));
         assert_ne!(machine.failure_count.load(Relaxed), 0, "{shortage:?}");
+    }
+}
+
+/// Runs the calling `test` again under a file size limit of less than a megabyte, after the shell command `setup`.
+/// Returns `true` in that process, and `false` once it has passed.
+#[cfg(unix)]
+fn is_under_size_limit(test: &str, setup: &str) -> bool {
+    if std::env::var_os("HAS_SIZE_LIMIT").is_some() {
+        return true;
+    }
+
+    let script = format!(r#"{setup} && ulimit -f 600 && exec "$0" "$@""#);
+    let output = std::process::Command::new("sh")
+        .args(["-c", &script])
+        .arg(std::env::current_exe().unwrap())
+        .arg(test)
+        .env("HAS_SIZE_LIMIT", "1")
+        .output()
+        .unwrap();
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(text.contains("ok. 1 passed"), "{}: {text}", output.status);
+    false
+}
+
+/// Logs a string of `length` bytes.
+#[cfg(unix)]
+async fn log_string(length: usize) -> io::Result<()> {
+    use mpcal_runtime::resource::Durable;
+    use mpcal_runtime::value::Str;
+
+    let directory = tempfile::tempdir()?;
+    let wal = Wal::open(directory.path().join("n.wal"), &WalConfig::default())?;
+    let mut text = Durable::new(&wal, "text", Str::from(""))?;
+    let value = Str::from("x".repeat(length));
+    let written = atomically(|section| text.write(section, &(), value.clone()));
+    written.await.unwrap();
+    wal.close().await
+}
+
+#[cfg(unix)]
+#[tokio::test]
+async fn a_small_log_works_under_a_file_size_limit() {
+    if is_under_size_limit("a_small_log_works_under", "ulimit -c 0") {
+        log_string(6000).await.unwrap();
+    }
+}
+
+#[cfg(unix)]
+#[tokio::test]
+async fn a_failed_write_names_its_file() {
+    if is_under_size_limit("a_failed_write_names_its_file", "trap '' XFSZ") {
+        let error = log_string(1 << 20).await.unwrap_err().to_string();
+        assert!(error.contains("n.wal: File too large"), "{error}");
     }
 }

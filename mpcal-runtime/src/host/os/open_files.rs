@@ -1,4 +1,4 @@
-//! The process's limit on open files. Its usual soft value of 1,024 is less than a node's connections may need.
+//! The process's limits on its files. The usual soft limit of 1,024 open files is less than a node's connections may need.
 
 use std::sync::Once;
 
@@ -10,4 +10,12 @@ pub fn raise_open_file_limit() {
             tracing::warn!(%error, "cannot raise the limit on open files: set it with `ulimit -n`");
         }
     });
+}
+
+/// Returns the length in bytes up to which the process may write a file (`ulimit -f`), or `None` if that is unknown.
+pub(crate) fn file_size_limit() -> Option<u64> {
+    cfg_select! {
+        unix => rlimit::Resource::FSIZE.get().ok().map(|(soft, _)| soft),
+        _ => None,
+    }
 }
