@@ -2,6 +2,7 @@
 //!
 //! A program may exit or be killed right after it has logged why. A caller therefore waits briefly until its line is
 //! written. Once such a wait has timed out, callers stop waiting for a while, and a full queue drops their lines.
+//! A line whose write fails is dropped too. A metric counts all dropped lines, and the log gets a notice once it can.
 
 #![cfg_attr(
     not(feature = "logging"),
@@ -28,6 +29,9 @@ const WRITE_TIME: Duration = Duration::from_millis(10);
 
 /// The time after a timeout for which no caller waits.
 const STALL_MEMORY: Duration = Duration::from_secs(10);
+
+/// The pause before a non-blocking writer that was full is tried again.
+const RETRY_DELAY: Duration = Duration::from_millis(5);
 
 /// The queue of the process's standard error.
 pub(crate) static STANDARD_ERROR: LazyLock<NonBlocking> =
@@ -71,15 +75,18 @@ pub fn non_blocking(writer: impl Write + Send + 'static) -> NonBlocking {
 ///
 /// # Panics
 /// Panics if the thread cannot be started.
-pub fn non_blocking_with(
-    mut writer: Box<dyn Write + Send>,
-    format: fn(&str) -> String,
-) -> NonBlocking {
+pub fn non_blocking_with(writer: Box<dyn Write + Send>, format: fn(&str) -> String) -> NonBlocking {
+    let output = Output {
+        writer,
+        format,
+        unreported: None,
+        is_within_line: false,
+    };
     let queue = Arc::<Queue>::default();
     let drained = queue.clone();
     std::thread::Builder::new()
         .name("log".to_owned())
-        .spawn(move || drained.drain(&mut *writer, format))
+        .spawn(move || drained.drain(output))
         .expect("a starting program can have another thread");
     NonBlocking(Arc::new(Handle(queue)))
 }
@@ -145,7 +152,7 @@ impl Queue {
         state.written_count >= last
     }
 
-    fn drain(&self, writer: &mut dyn Write, format: fn(&str) -> String) {
+    fn drain(&self, mut output: Output) {
         let mut state = self.state.lock();
         loop {
             let is_idle = |state: &mut State| state.lines.is_empty() && !state.is_closed;
@@ -154,28 +161,139 @@ impl Queue {
                 return;
             }
 
-            let mut lines = std::mem::take(&mut state.lines);
+            let lines = std::mem::take(&mut state.lines);
             let last = state.queued_count;
             state.byte_count = 0;
-            if let count @ 1.. = std::mem::take(&mut state.dropped_count) {
-                let notice = format!("dropped {count} log lines, because the log was not read");
-                lines.push(format(&notice).into_bytes());
-            }
+            let dropped_count = std::mem::take(&mut state.dropped_count);
 
-            // Nothing can report a failed write, and the node must keep running.
-            MutexGuard::unlocked(&mut state, || {
-                let _ = lines.iter().try_for_each(|line| writer.write_all(line));
-                let _ = writer.flush();
-            });
+            MutexGuard::unlocked(&mut state, || output.write_batch(&lines, dropped_count));
             state.written_count = last;
             self.has_written.notify_all();
         }
     }
 }
 
+/// The destination of a queue's lines. Its failures never stop the program.
+struct Output {
+    writer: Box<dyn Write + Send>,
+    format: fn(&str) -> String,
+    /// The number of dropped lines that no notice has reported, and the reason for the first of them.
+    unreported: Option<(u64, String)>,
+    /// `true` if a failed write has left a line without its end.
+    is_within_line: bool,
+}
+
+impl Output {
+    /// Writes `lines`, after which the full queue has dropped `dropped_count` others.
+    fn write_batch(&mut self, lines: &[Vec<u8>], dropped_count: u64) {
+        for line in lines {
+            if let Err(error) = self.write_notice().and_then(|()| self.write_line(line)) {
+                measure::dropped_log_line();
+                self.note_dropped(1, format!("a write to the log failed: {error}"));
+            }
+        }
+
+        // The next line repeats a notice or a flush that fails here.
+        if dropped_count > 0 {
+            self.note_dropped(dropped_count, "the log was not read".to_owned());
+            let _ = self.write_notice();
+        }
+        let _ = retry(|| self.writer.flush());
+    }
+
+    fn note_dropped(&mut self, count: u64, reason: String) {
+        let (total, _) = self.unreported.get_or_insert((0, reason));
+        *total += count;
+    }
+
+    /// Reports the dropped lines, if there are any.
+    fn write_notice(&mut self) -> io::Result<()> {
+        if let Some((count, reason)) = &self.unreported {
+            let notice = (self.format)(&format!("dropped {count} log lines, because {reason}"));
+            self.write_line(notice.as_bytes())?;
+            self.unreported = None;
+        }
+        Ok(())
+    }
+
+    fn write_line(&mut self, line: &[u8]) -> io::Result<()> {
+        if self.is_within_line {
+            self.write_all(b"\n")?;
+        }
+        self.write_all(line)
+    }
+
+    fn write_all(&mut self, mut bytes: &[u8]) -> io::Result<()> {
+        while !bytes.is_empty() {
+            let count = retry(|| self.writer.write(bytes))?;
+            if count == 0 {
+                return Err(io::ErrorKind::WriteZero.into());
+            }
+            bytes = &bytes[count..];
+            self.is_within_line = !bytes.is_empty();
+        }
+        Ok(())
+    }
+}
+
+/// Repeats `operation` until a blocking writer would have returned. Another process can make a shared pipe non-blocking.
+fn retry<T>(mut operation: impl FnMut() -> io::Result<T>) -> io::Result<T> {
+    loop {
+        match operation() {
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+                std::thread::sleep(RETRY_DELAY);
+            }
+            outcome => return outcome,
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
+    use std::collections::VecDeque;
+    use std::io::ErrorKind::{StorageFull, WouldBlock};
+
     use super::*;
+
+    /// A pipe whose first writes accept a given number of bytes, or fail.
+    struct Faulty(io::PipeWriter, VecDeque<Result<usize, io::ErrorKind>>);
+
+    impl Write for Faulty {
+        fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+            let count = self.1.pop_front().unwrap_or(Ok(bytes.len()))?;
+            self.0.write(&bytes[..count])
+        }
+
+        fn flush(&mut self) -> io::Result<()> {
+            Ok(())
+        }
+    }
+
+    /// Logs three lines, and returns what a writer with these first `outcomes` receives.
+    fn text_after(outcomes: &[Result<usize, io::ErrorKind>]) -> String {
+        let (reader, writer) = io::pipe().unwrap();
+        let log = non_blocking(Faulty(writer, outcomes.iter().copied().collect()));
+        for line in ["one\n", "two\n", "three\n"] {
+            log.print(line);
+        }
+        drop(log);
+        io::read_to_string(reader).unwrap()
+    }
+
+    #[test]
+    fn lines_wait_for_a_full_non_blocking_writer() {
+        let text = text_after(&[Ok(2), Err(WouldBlock), Err(WouldBlock)]);
+        assert_eq!(text, "one\ntwo\nthree\n");
+    }
+
+    #[test]
+    fn lines_whose_writes_fail_are_reported_later() {
+        let text = text_after(&[Ok(2), Err(StorageFull), Err(StorageFull)]);
+        let notice =
+            format!("dropped 2 log lines, because a write to the log failed: {StorageFull}");
+        assert_eq!(text, format!("on\n{notice}\nthree\n"));
+    }
 
     #[test]
     fn an_unread_pipe_blocks_no_caller_and_every_line_is_written_or_counted() {
