@@ -1,8 +1,8 @@
 //! The creation of a node's files from a backup.
 //!
-//! The file `NODE.wal.restoring` exists from before the first file is copied until the log has its new identity, and
-//! keeps the node from starting. For a fixed node of a model with an open set, it then becomes `NODE.wal.restored`, which
-//! lasts until the node's first start.
+//! The file `NODE.wal.restoring` exists from before the first file of any node is copied until the log has its new
+//! identity, and keeps the node from starting. For a fixed node of a model with an open set, it then becomes
+//! `NODE.wal.restored`, which lasts until the node's first start.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -56,17 +56,43 @@ pub(super) fn restore(
         let layout = layout?;
         let subject = format!("cannot restore {}", backup.directory.display());
 
-        // Nothing is written unless all nodes pass the checks.
-        let targets = targets(&backup, &layout, &names).map_err(|error| error.about(&subject))?;
-        for target in targets {
-            let restored = target.restore(&backup, &layout).await;
-            restored.map_err(|error| error.about(&subject))?;
-        }
-        Ok(())
+        let restored = restore_all(&backup, &layout, &names).await;
+        restored.map_err(|error| error.about(subject))
     }))
 }
 
-/// Checks that `backup` fits `layout`, and returns a vacant place for each of the nodes `names`.
+async fn restore_all(backup: &Backup, layout: &Layout, names: &BTreeSet<String>) -> Result<()> {
+    // A refusal writes nothing. A directory that cannot be listed is a failure, which `mark` meets again.
+    let mut targets = targets(backup, layout, names)?;
+    for target in &targets {
+        if let Ok(Some(path)) = target.existing_file() {
+            return Err(target.occupied(&path));
+        }
+    }
+    targets.retain(|target| !target.node.files.is_empty() || target.admits_members);
+
+    // A node with neither files nor a marker would start empty, so a failure must not keep the others from getting one.
+    let marked = Vec::from_iter(targets.iter().map(Target::mark));
+    for outcome in marked {
+        outcome.map_err(|error| unfinished(&error, &targets))?;
+    }
+
+    for (index, target) in targets.iter().enumerate() {
+        let restored = target.restore(backup, layout).await;
+        restored.map_err(|error| unfinished(&error, &targets[index..]))?;
+    }
+    Ok(())
+}
+
+/// Adds to `error` that the nodes of `targets` have yet to be restored.
+fn unfinished(error: &Error, targets: &[Target<'_>]) -> Error {
+    let names = list(targets.iter().map(|target| &target.node.name));
+    Error::new(format!(
+        "{error}; remove the cause, and restore {names} again before you start any node"
+    ))
+}
+
+/// Checks that `backup` fits `layout`, and returns the place of each of the nodes `names`.
 fn targets<'b>(
     backup: &'b Backup,
     layout: &Layout,
@@ -101,8 +127,11 @@ fn targets<'b>(
         let spec = layout.cluster.nodes.iter().find(|node| node.name == *name);
         let data = spec.and_then(|spec| spec.data.as_ref());
         let data = data.unwrap_or(&layout.cluster.settings.data).clone();
-        let target = Target { node, data };
-        target.check_vacant().map(|()| target)
+        Ok(Target {
+            node,
+            data,
+            admits_members: layout.has_open_set && node.is_fixed(),
+        })
     };
     names.iter().map(target).collect()
 }
@@ -126,11 +155,16 @@ impl StoredNode {
 struct Target<'b> {
     node: &'b StoredNode,
     data: PathBuf,
+    admits_members: bool,
 }
 
 impl Target<'_> {
     fn log_path(&self) -> PathBuf {
         self.data.join(self.node.log_name())
+    }
+
+    fn marker_path(&self) -> PathBuf {
+        self.log_path().with_extension(RESTORING)
     }
 
     fn path(&self, file: &StoredFile) -> PathBuf {
@@ -146,8 +180,8 @@ impl Target<'_> {
             .collect()
     }
 
-    /// Fails if the node has any file. Other nodes may share its data directory.
-    fn check_vacant(&self) -> Result<()> {
+    /// Returns a file of the node, other than the marker of an earlier attempt. Other nodes may share its data directory.
+    fn existing_file(&self) -> Result<Option<PathBuf>> {
         let log = self.log_path();
         let log_name = self.node.log_name();
         let prefix = format!("{log_name}.");
@@ -158,35 +192,43 @@ impl Target<'_> {
         });
 
         let mut existing = Vec::from_iter(names.iter().map(|name| self.data.join(name)));
+        existing.retain(|path| *path != self.marker_path());
         for directory in self.subdirectories() {
             if !names_in(&directory)?.is_empty() {
                 existing.push(directory);
             }
         }
-
-        match existing.first() {
-            None => Ok(()),
-            Some(path) => Err(Error::new(format!(
-                "the node `{}` already has {}: choose another data directory, or move this one away",
-                self.node.name,
-                path.display()
-            ))),
-        }
+        Ok(existing.into_iter().next())
     }
 
-    async fn restore(&self, backup: &Backup, layout: &Layout) -> Result<()> {
-        let admits_members = layout.has_open_set && self.node.is_fixed();
-        if self.node.files.is_empty() && !admits_members {
-            return Ok(());
+    fn occupied(&self, path: &Path) -> Error {
+        Error::new(format!(
+            "the node `{}` already has {}: choose another data directory, or move the node's files away",
+            self.node.name,
+            path.display()
+        ))
+    }
+
+    /// Creates the marker that keeps the node from starting. Fails if the node has any file.
+    fn mark(&self) -> Result<()> {
+        if let Some(path) = self.existing_file()? {
+            return Err(self.occupied(&path));
         }
 
         let disk = host::disk();
-        let marker = self.log_path().with_extension(RESTORING);
+        let marker = self.marker_path();
         let data = parent(&marker);
         disk.create_directory(data).map_err(of_file(data))?;
         FileWriter::open(marker.clone(), Access::Create)?.finish()?;
-        disk.sync_directory(data)?;
-        disk.sync_ancestors(data)?;
+        disk.sync_directory(data).map_err(of_file(data))?;
+        disk.sync_ancestors(data).map_err(of_file(data))
+    }
+
+    /// Creates the files of a marked node, and then lets it start.
+    async fn restore(&self, backup: &Backup, layout: &Layout) -> Result<()> {
+        let disk = host::disk();
+        let marker = self.marker_path();
+        let data = parent(&marker);
 
         self.copy_files(&backup.directory)?;
         disk.sync_directory(data)?;
@@ -194,7 +236,7 @@ impl Target<'_> {
             self.renew_identities(backup, layout).await?;
         }
 
-        if admits_members {
+        if self.admits_members {
             disk.rename(&marker, &self.log_path().with_extension(RESTORED))?;
         } else {
             disk.remove(&marker)?;
