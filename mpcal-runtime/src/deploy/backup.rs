@@ -11,6 +11,7 @@
 //! | `source` | a node's side: its holds and its files |
 //! | `challenge` | the proof that a caller without credentials may read the node's files |
 //! | `coordinator` | the search for the nodes, the cut and the copying |
+//! | `window` | the number of chunks that the coordinator requests ahead |
 //! | `manifest` | the stored description of a backup, and the verification of its files |
 //! | `restore` | the creation of a node's files from a backup |
 
@@ -20,6 +21,7 @@ mod manifest;
 mod protocol;
 mod restore;
 mod source;
+mod window;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -39,7 +41,8 @@ use super::error::{Error, Result, list};
 use super::wiring::Wiring;
 use crate::host::{self, Boxed};
 
-/// The number of bytes in one read, write or message.
+/// The number of bytes in one read, write or message. It is part of the protocol, because the coordinator computes the
+/// number of its requests from it.
 const CHUNK_BYTES: usize = 64 << 10;
 
 /// A verified backup of a cluster, which [`Deployment::backup`] has written. Its `Display` output is a summary.
@@ -129,7 +132,7 @@ impl<M: Wiring> Deployment<M> {
     ///
     /// # Errors
     /// Fails if the backup is of another model or of other fixed nodes, if one of the `nodes` already has files, or if a
-    /// file cannot be copied. A node whose restore has begun but not finished refuses to start.
+    /// file cannot be copied. After that last failure, each of the `nodes` that is not yet restored refuses to start.
     pub fn restore<'n, N: IntoIterator<Item = &'n str>>(
         &self,
         backup: &Backup,

@@ -12,7 +12,9 @@ use super::manifest::{self, FileWriter, Manifest, StoredFile, StoredNode};
 use super::protocol::{
     CHANNEL, Cut, Description, Failure, FileEntry, MAX_HOLD, PROOF_NEEDED, Request, Response,
 };
+use super::window::Window;
 use super::{Backup, Layout, challenge, names_in, of_file, run_apart};
+use crate::base::encoding::encode;
 use crate::deploy::error::{Error, Result};
 use crate::host::{self, Access, Address, Boxed, Warnings};
 use crate::resource::{Control, MailboxConfig};
@@ -135,9 +137,10 @@ async fn write(layout: &Layout, directory: &Path, created: &mut Vec<PathBuf>) ->
     };
     run_apart(async move { paths.iter().try_for_each(create) }).await?;
 
+    let heartbeat = layout.cluster.settings.mailboxes.heartbeat;
     let copies = parts
         .into_iter()
-        .map(|(node, cut)| node.copy(cut.files, directory));
+        .map(|(node, cut)| node.copy(cut.files, directory, heartbeat));
     let manifest = Manifest {
         id,
         model: layout.model.to_owned(),
@@ -336,11 +339,17 @@ impl Connection {
     }
 
     /// Copies the node's `files` to the empty files that `directory` has for them.
-    async fn copy(mut self, files: Vec<FileEntry>, directory: &Path) -> Result<StoredNode> {
+    async fn copy(
+        mut self,
+        files: Vec<FileEntry>,
+        directory: &Path,
+        heartbeat: Duration,
+    ) -> Result<StoredNode> {
+        let mut window = Window::new(&files, heartbeat);
         let mut stored = Vec::new();
         for (index, entry) in files.into_iter().enumerate() {
             let path = manifest::path(directory, &self.description.name, index);
-            let copied = self.copy_file(index, entry.length, path).await;
+            let copied = self.copy_file(entry.length, path, &mut window).await;
             let checksum = copied.map_err(|failure| Error::new(failure.reason))?;
             stored.push(StoredFile { entry, checksum });
         }
@@ -352,17 +361,28 @@ impl Connection {
         })
     }
 
-    /// Copies the file with the given `index` to `path`, and returns its checksum.
-    async fn copy_file(&mut self, index: usize, length: u64, path: PathBuf) -> Response<u128> {
+    /// Copies the next file of `window`, which has `length` bytes, to `path`. Returns its checksum.
+    async fn copy_file(
+        &mut self,
+        length: u64,
+        path: PathBuf,
+        window: &mut Window,
+    ) -> Response<u128> {
         let mut writer = run_apart(async move { FileWriter::open(path, Access::Write) }).await?;
         while writer.length() < length {
-            self.call::<()>(&Request::Read(index)).await?;
+            // A node that is writing does not read, so the requests are only queued, and sent while the answer is awaited.
+            while let Some(index) = window.next_request(host::now()) {
+                self.control.queue(&[&encode(&Request::Read(index))])?;
+            }
+
+            receive::<()>(&mut self.control, &self.subject).await?;
             let chunk = loop {
                 let frame = self.control.exchange().await;
                 if let Some(chunk) = frame.map_err(|error| lost(&self.subject, &error))? {
                     break chunk;
                 }
             };
+            window.record_arrival(host::now());
             writer = run_apart(async move { writer.write(&chunk).map(|()| writer) }).await?;
         }
         Ok(run_apart(async move { writer.finish() }).await?)
@@ -388,11 +408,15 @@ async fn call<T: DeserializeOwned>(
     subject: &str,
     request: &Request,
 ) -> Response<T> {
-    let exchange = async {
-        control.send(request).await?;
-        control.receive::<Response<T>>().await
-    };
-    let response = exchange.await.map_err(|error| lost(subject, &error))?;
+    let sent = control.send(request).await;
+    sent.map_err(|error| lost(subject, &error))?;
+    receive(control, subject).await
+}
+
+/// Returns the next answer of the node `subject`.
+async fn receive<T: DeserializeOwned>(control: &mut Control, subject: &str) -> Response<T> {
+    let received = control.receive::<Response<T>>().await;
+    let response = received.map_err(|error| lost(subject, &error))?;
 
     response.map_err(|failure| Failure {
         reason: format!("{subject} reports that {}", failure.reason),

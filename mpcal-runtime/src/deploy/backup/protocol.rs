@@ -33,6 +33,7 @@ pub(super) enum Request {
     /// The end of the hold. The answer is the node's [`Cut`], unless the hold has expired.
     Release,
     /// A request for the next chunk of the file with this index. The answer is empty, and a frame of raw bytes follows.
+    /// The coordinator may send further requests before it has the answer.
     Read(usize),
     /// A request for the path of a challenge, in reply to [`PROOF_NEEDED`].
     Challenge,
