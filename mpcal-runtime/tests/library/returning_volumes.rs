@@ -22,14 +22,14 @@ const POLL: Duration = Duration::from_millis(2);
 
 /// The variables that one process shares with the test.
 #[derive(Clone)]
-struct Port {
+pub(crate) struct Port {
     /// The next message to send, or 0.
     outgoing: Shared<i64>,
     received: Shared<Seq<i64>>,
 }
 
 /// A model of the processes 0 and 1, which have a durable link.
-struct Pair;
+pub(crate) struct Pair;
 
 impl Model for Pair {
     type Constants = [Port; 2];
@@ -91,6 +91,15 @@ impl Wiring for Pair {
     }
 }
 
+/// Returns a deployment of [`Pair`] with variables of its own.
+pub(crate) fn deployment() -> Deployment<Pair> {
+    let ports = [0, 1].map(|_| Port {
+        outgoing: Shared::new(0),
+        received: Shared::new(Seq::default()),
+    });
+    Deployment::default().constants(ports)
+}
+
 struct Site {
     deployment: Deployment<Pair>,
     cluster: Cluster<[Port; 2]>,
@@ -102,11 +111,7 @@ struct Site {
 impl Site {
     /// Starts both nodes on their volumes `a`, and exchanges messages.
     async fn new(lost_data: Option<LostData>) -> Self {
-        let ports = [0, 1].map(|_| Port {
-            outgoing: Shared::new(0),
-            received: Shared::new(Seq::default()),
-        });
-        let deployment = Deployment::<Pair>::default().constants(ports);
+        let deployment = deployment();
         let mut cluster = deployment.loopback(free_ports(2)).unwrap();
         cluster.settings.lost_data = lost_data;
         cluster.settings.drain = Duration::ZERO;
