@@ -108,6 +108,10 @@ fn dependencies_are_confined_to_wrapper_modules() {
             ],
         ),
         (
+            "httparse::",
+            &["mpcal-runtime/src/deploy/program/http/request.rs"],
+        ),
+        (
             "lexopt::",
             &["mpcal-runtime/src/deploy/program/arguments.rs"],
         ),

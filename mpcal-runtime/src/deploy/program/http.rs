@@ -1,14 +1,17 @@
 //! The HTTP port on which a node serves its metrics, its liveness, its readiness and its status.
 
+mod request;
+
 use std::collections::VecDeque;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
-use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::io::AsyncWriteExt;
 use tokio::task::{AbortHandle, JoinSet};
 
+use self::request::{Defect, Request};
 use super::prometheus::Registry;
 use crate::deploy::error::{Error, Result};
 use crate::deploy::inquiry::VARIABLES_REFUSED;
@@ -21,7 +24,8 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// The number of open connections. A further one closes the oldest, so that silent clients cannot delay a probe.
 const MAX_CONNECTIONS: usize = 64;
 
-const MAX_REQUEST: u64 = 16 << 10;
+/// The methods that get an answer. HAProxy checks a server's health with `OPTIONS`.
+const METHODS: [&str; 3] = ["GET", "HEAD", "OPTIONS"];
 
 const TEXT: &str = "text/plain; charset=utf-8";
 
@@ -80,18 +84,11 @@ async fn accept(listener: Listener, node: Arc<OnceLock<Weak<NodeCore>>>) {
 }
 
 async fn exchange(mut stream: Stream, node: Weak<NodeCore>) -> io::Result<()> {
-    let mut lines = BufReader::new((&mut stream).take(MAX_REQUEST)).lines();
-    let request = lines.next_line().await?.unwrap_or_default();
-    while lines
-        .next_line()
-        .await?
-        .is_some_and(|line| !line.is_empty())
-    {}
-
-    let mut words = request.split(' ');
-    let method = words.next();
-    let target = words.next().unwrap_or_default();
-    let response = respond(target, node.upgrade()).await;
+    let request = request::read(&mut stream).await?;
+    let response = match &request {
+        Ok(request) => respond(request, node.upgrade()).await,
+        Err(defect) => reject(defect),
+    };
 
     let Response {
         status,
@@ -99,13 +96,19 @@ async fn exchange(mut stream: Stream, node: Weak<NodeCore>) -> io::Result<()> {
         body,
     } = &response;
     let length = body.len();
-    let body = if method == Some("HEAD") { "" } else { body };
+    let is_head = request.is_ok_and(|request| request.method == "HEAD");
+    let body = if is_head { "" } else { body };
+    let methods = METHODS.join(", ");
     let text = format!(
         "HTTP/1.1 {status}\r\nContent-Type: {content_type}\r\nX-Content-Type-Options: nosniff\r\n\
-         Connection: close\r\nContent-Length: {length}\r\n\r\n{body}"
+         Allow: {methods}\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n{body}"
     );
     stream.write_all(text.as_bytes()).await?;
-    stream.shutdown().await
+    stream.shutdown().await?;
+
+    // Closing with unread input would reset the connection, which can discard the response (RFC 9112, section 9.6).
+    tokio::io::copy(&mut stream, &mut tokio::io::sink()).await?;
+    Ok(())
 }
 
 struct Response {
@@ -132,12 +135,35 @@ impl Response {
     }
 }
 
-async fn respond(target: &str, node: Option<Arc<NodeCore>>) -> Response {
+fn reject(defect: &Defect) -> Response {
+    const BAD_REQUEST: &str = "400 Bad Request";
+    match defect {
+        Defect::Malformed => Response::line(BAD_REQUEST, "the request is not valid HTTP/1"),
+        Defect::Host => Response::line(BAD_REQUEST, "the request needs exactly one `Host` header"),
+        Defect::TooLarge => Response::line(
+            "431 Request Header Fields Too Large",
+            "the request is too large",
+        ),
+    }
+}
+
+async fn respond(request: &Request, node: Option<Arc<NodeCore>>) -> Response {
     const NOT_FOUND: &str = "404 Not Found";
     const UNAVAILABLE: &str = "503 Service Unavailable";
 
-    let (path, query) = target.split_once('?').unwrap_or((target, ""));
-    match (path, node) {
+    let Request {
+        method,
+        path,
+        query,
+    } = request;
+    if !METHODS.contains(&method.as_str()) {
+        return Response::line(
+            "405 Method Not Allowed",
+            "this port changes nothing: use GET",
+        );
+    }
+
+    match (path.as_str(), node) {
         // Earlier releases answered every path, so the customary ones stay.
         ("/metrics" | "/", _) => match Registry::global() {
             Some(registry) => Response::ok("text/plain; version=0.0.4", registry.render()),
@@ -177,28 +203,65 @@ async fn respond(target: &str, node: Option<Arc<NodeCore>>) -> Response {
     reason = "the clients are outside the node"
 )]
 mod tests {
+    use tokio::io::AsyncReadExt;
     use tokio::net::TcpStream;
 
     use super::*;
 
-    #[tokio::test]
-    async fn silent_connections_delay_no_probe() {
+    async fn start() -> SocketAddr {
         let listener = Listener::bind(SocketAddr::from(([127, 0, 0, 1], 0)));
         let listener = listener.await.unwrap();
         let address = listener.local_addr().unwrap();
         tokio::spawn(accept(listener, Arc::default()));
+        address
+    }
 
+    async fn status_of(address: SocketAddr, request: &[u8]) -> u16 {
+        let mut client = TcpStream::connect(address).await.unwrap();
+        client.write_all(request).await.unwrap();
+
+        let mut response = String::new();
+        let answered = host::timeout(TIMEOUT, client.read_to_string(&mut response));
+        answered.await.unwrap().unwrap();
+        response.split(' ').nth(1).unwrap().parse().unwrap()
+    }
+
+    #[tokio::test]
+    async fn requests_are_parsed_as_the_standard_requires() {
+        let large = format!("GET /livez HTTP/1.0\r\nX: {}\r\n\r\n", "x".repeat(20_000));
+        let cases: [(&[u8], u16); 11] = [
+            (
+                b"GET http://node:1/livez?a=/b HTTP/1.1\r\nHost: node\r\n\r\n",
+                200,
+            ),
+            (b"GET /other/http://node/livez HTTP/1.0\r\n\r\n", 404),
+            (b"\r\nGET /livez HTTP/1.1\r\nhost: node\r\n\r\n", 200),
+            (b"GET /livez HTTP/1.0\r\nUser-Agent: caf\xe9\r\n\r\n", 200),
+            (b"OPTIONS /readyz HTTP/1.0\n\n", 503),
+            (b"GET /livez HTTP/1.1\r\n\r\n", 400),
+            (b"GET /livez HTTP/1.1\r\nHost: a\r\nHost: b\r\n\r\n", 400),
+            (b"GET /livez HTTP/1.1\r\nHost : a\r\n\r\n", 400),
+            (b"\x16\x03\x01", 400),
+            (b"DELETE /livez HTTP/1.1\r\nHost: node\r\n\r\n", 405),
+            (large.as_bytes(), 431),
+        ];
+
+        let address = start().await;
+        for (request, expected) in cases {
+            let status = status_of(address, request).await;
+            assert_eq!(status, expected, "{}", request.escape_ascii());
+        }
+    }
+
+    #[tokio::test]
+    async fn silent_connections_delay_no_probe() {
+        let address = start().await;
         let mut silent = Vec::new();
         for _ in 0..3 * MAX_CONNECTIONS {
             silent.push(TcpStream::connect(address).await.unwrap());
         }
 
-        let mut probe = TcpStream::connect(address).await.unwrap();
-        let request = b"GET /livez HTTP/1.0\r\n\r\n";
-        probe.write_all(request).await.unwrap();
-        let mut response = String::new();
-        let answered = host::timeout(TIMEOUT, probe.read_to_string(&mut response));
-        answered.await.unwrap().unwrap();
-        assert!(response.starts_with("HTTP/1.1 200"), "{response}");
+        let probe = b"GET /livez HTTP/1.0\r\n\r\n";
+        assert_eq!(status_of(address, probe).await, 200);
     }
 }
