@@ -13,8 +13,13 @@ pub(crate) fn qualify(shard: usize, name: &str) -> String {
 
 /// Returns the name that `name` has in shard 0, if it belongs to another shard.
 pub(crate) fn unqualify(name: &str) -> Option<&str> {
+    split(name).map(|(_, rest)| rest)
+}
+
+/// Returns the shard of `name`, and the name that it has in shard 0, if it belongs to another shard.
+pub(crate) fn split(name: &str) -> Option<(usize, &str)> {
     let (shard, rest) = name.strip_prefix(PREFIX)?.split_once('.')?;
-    shard.parse::<usize>().is_ok().then_some(rest)
+    Some((shard.parse().ok()?, rest))
 }
 
 #[cfg(test)]

@@ -39,7 +39,7 @@ impl NodeCore {
             ));
         }
 
-        let tunnels = Tunnels::new(&port, self.known_nodes(), &settings.mailboxes);
+        let tunnels = Tunnels::new(&port, count, self.known_nodes(), &settings.mailboxes);
         self.resources.lock().tunnels = Some(tunnels);
 
         for shard in 1..count {

@@ -37,8 +37,13 @@ pub(crate) struct Tunnels {
 }
 
 impl Tunnels {
-    /// Starts to accept tunnels to the channels of `port`.
-    pub(crate) fn new(port: &Channels, known: Arc<Members>, config: &MailboxConfig) -> Arc<Self> {
+    /// Starts to accept tunnels to the channels of `port`, on a node with `shard_count` shards.
+    pub(crate) fn new(
+        port: &Channels,
+        shard_count: usize,
+        known: Arc<Members>,
+        config: &MailboxConfig,
+    ) -> Arc<Self> {
         let listener = port.listener(CHANNEL);
         let port = port.clone();
         let permits = Arc::new(Semaphore::new(
@@ -49,7 +54,11 @@ impl Tunnels {
             known,
             config.clone(),
             move |control, from, stage| {
-                let role = Role::Accepts(port.clone(), from);
+                let role = Role::Accepts {
+                    port: port.clone(),
+                    from,
+                    shard_count,
+                };
                 let permit = permits.clone().try_acquire_owned();
                 Box::pin(async move {
                     let _permit = permit.map_err(|_| {
@@ -149,7 +158,7 @@ mod tests {
             secret: Some(Secret::new("sesame").with_epoch(epoch)),
             ..MailboxConfig::default()
         };
-        let tunnels = Tunnels::new(&Channels::new(listener), Arc::default(), &config);
+        let tunnels = Tunnels::new(&Channels::new(listener), 1, Arc::default(), &config);
         (address, tunnels)
     }
 
@@ -182,7 +191,7 @@ mod tests {
             .unwrap();
         let address = Address::from(listener.local_addr().unwrap());
         let port = Channels::new(listener);
-        let tunnels = Tunnels::new(&port, Arc::default(), &MailboxConfig::default());
+        let tunnels = Tunnels::new(&port, 1, Arc::default(), &MailboxConfig::default());
         let [_stalled, echo] = ["stalled", "echo"].map(|name| port.listener(name));
 
         let sent: Vec<_> = (0..2_000_000_u32).map(|n| (n % 251) as u8).collect();

@@ -13,6 +13,7 @@ use tokio::task::{JoinSet, yield_now};
 use super::OpenRequest;
 use super::stream::{Event, Packet, StreamState};
 use crate::base::encoding::{decode_prefix, encode};
+use crate::base::shard_name;
 use crate::host::{self, Channels, Stream, Warnings};
 use crate::resource::net::mailbox::Control;
 
@@ -33,8 +34,12 @@ const LINGER: Duration = Duration::from_secs(1);
 pub(super) enum Role {
     /// The node that opens the streams.
     Connects(UnboundedReceiver<OpenRequest>),
-    /// The node that passes the streams to its channels, with the peer's address.
-    Accepts(Channels, SocketAddr),
+    /// The node that passes the streams of the peer at `from` to the channels of its shards.
+    Accepts {
+        port: Channels,
+        from: SocketAddr,
+        shard_count: usize,
+    },
 }
 
 struct Session {
@@ -72,7 +77,7 @@ impl Role {
     async fn next_request(&mut self) -> Option<OpenRequest> {
         match self {
             Self::Connects(requests) => requests.recv().await,
-            Self::Accepts(..) => pending().await,
+            Self::Accepts { .. } => pending().await,
         }
     }
 }
@@ -141,16 +146,42 @@ impl Session {
     fn on_open(&mut self, id: u64, channel: &[u8]) -> io::Result<()> {
         let is_allowed = id > self.last_id && self.streams.len() < MAX_STREAMS;
         let stream = self.open(id);
-        let (Role::Accepts(port, from), true) = (&self.role, is_allowed) else {
+        let (
+            Role::Accepts {
+                port,
+                from,
+                shard_count,
+            },
+            true,
+        ) = (&self.role, is_allowed)
+        else {
             return Err(io::ErrorKind::InvalidData.into());
         };
 
-        if !port.deliver(channel, stream, *from) {
+        // A channel of an existing shard is closed while the node starts or stops, and the peer tries again.
+        if !port.deliver(channel, stream, *from) && is_beyond(channel, *shard_count) {
             let peer = from.ip();
             self.warnings.local(&format!(
-                "{peer} cannot reach a shard of this node: if this persists, give all nodes the same `shards`"
+                "{peer} has more shards than the {shard_count} of this node: give all nodes the same `shards`"
             ));
         }
         Ok(())
+    }
+}
+
+/// Returns `true` if `channel` belongs to a shard that a node with `shard_count` shards lacks.
+fn is_beyond(channel: &[u8], shard_count: usize) -> bool {
+    let parts = str::from_utf8(channel).ok().and_then(shard_name::split);
+    parts.is_some_and(|(shard, _)| shard >= shard_count)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_missing_shard_is_worth_a_warning() {
+        let is_missing = |shard| is_beyond(shard_name::qualify(shard, "net").as_bytes(), 2);
+        assert_eq!([0, 1, 2].map(is_missing), [false, false, true]);
     }
 }
