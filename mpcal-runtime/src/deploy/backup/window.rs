@@ -1,8 +1,8 @@
 //! The sliding window of a coordinator's requests for the chunks of one node.
 //!
-//! Requesting chunks ahead keeps the round-trip time from limiting a copy. But a node gives up if its socket stays full for a
-//! few heartbeats, which a slow link or a slow disk of the coordinator would cause. The window therefore doubles in each round
-//! trip while the chunks arrive promptly, and shrinks otherwise.
+//! Requesting chunks ahead keeps the round-trip time from limiting a copy. But a node gives up if its socket stays full
+//! for a few heartbeats, which a slow link or a slow disk of the coordinator would cause. The window therefore doubles in
+//! each round trip while the chunks arrive promptly, and shrinks otherwise.
 
 use std::collections::VecDeque;
 use std::time::Duration;
