@@ -8,9 +8,11 @@ mod link;
 mod log;
 
 use std::fmt;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::link::GRACE_TIME;
 #[doc(hidden)]
 pub use self::link::{DropCause, LinkStatus, OutboxStatus};
 #[doc(hidden)]
@@ -26,6 +28,9 @@ pub struct Problem {
     pub subject: String,
     /// The description for the operator, with the next step to take.
     pub message: String,
+    /// The time for which the fault is known to have lasted. Most faults are reported only after seconds.
+    #[serde(skip)]
+    pub(crate) age: Duration,
 }
 
 impl Problem {
@@ -35,7 +40,15 @@ impl Problem {
             kind,
             subject: subject.into(),
             message: message.into(),
+            age: Duration::ZERO,
         }
+    }
+
+    /// Records that the fault began `age` ago.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_age(self, age: Duration) -> Self {
+        Self { age, ..self }
     }
 }
 
@@ -68,6 +81,8 @@ pub enum ProblemKind {
     ExpiringCertificate,
     /// The node accepts peers from other machines without a secret or TLS.
     NoSecret,
+    /// A replica of a log is seconds behind with committing its appends, or with reading.
+    LaggingReplica,
 }
 
 impl ProblemKind {
@@ -82,6 +97,7 @@ impl ProblemKind {
             Self::DroppedMessages => "dropped-messages",
             Self::ExpiringCertificate => "expiring-certificate",
             Self::NoSecret => "no-secret",
+            Self::LaggingReplica => "lagging-replica",
         }
     }
 }

@@ -159,7 +159,7 @@ impl Inspector {
                 group.subject,
                 time.as_secs()
             );
-            problems.push(Problem::new(kind, peer, message));
+            problems.push(Problem::new(kind, peer, message).with_age(time));
         }
     }
 
@@ -187,7 +187,8 @@ impl Inspector {
         let kind = ProblemKind::LostQuorum;
         let mut problems = Vec::new();
         for (since, group) in leaderless {
-            problems.push(Problem::new(kind, &group.subject, explain(since, group)));
+            let problem = Problem::new(kind, &group.subject, explain(since, group));
+            problems.push(problem.with_age(now - since));
         }
         if let Some(&(since, group)) = unlisted.first() {
             let message = format!(
@@ -195,7 +196,7 @@ impl Inspector {
                 unlisted.len(),
                 explain(since, group)
             );
-            problems.push(Problem::new(kind, "further groups", message));
+            problems.push(Problem::new(kind, "further groups", message).with_age(now - since));
         }
         problems
     }

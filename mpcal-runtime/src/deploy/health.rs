@@ -1,5 +1,6 @@
 //! A generated node's inspection of its links, its log and its credentials, and its readiness.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,6 +17,9 @@ use crate::health::{LinkStatus, OutboxStatus, Problem, ProblemKind};
 use crate::host;
 use crate::resource::{AnyMailboxes, Listing};
 use crate::wal::Wal;
+
+/// The reason why a node that shuts down is not ready.
+pub(super) const STOPPING: &str = "stopping";
 
 /// The part of a node's state that can be read at any time. A starting node holds its resources during recovery.
 pub(super) struct Health {
@@ -115,7 +119,7 @@ impl NodeCore {
     /// Returns the reason why the node cannot take requests, if there is one.
     pub(super) fn readiness(&self) -> Result<(), String> {
         if self.stop.is_stopped() {
-            return Err("stopping".to_owned());
+            return Err(STOPPING.to_owned());
         }
 
         let problems = self.health.problems.lock();
@@ -165,7 +169,8 @@ impl NodeCore {
             problems.extend(lost_quorum(link));
         }
 
-        // Each link and each shard reports the same unreachable peer.
+        // Each link and each shard reports the same unreachable peer. The first to notice knows when the outage began.
+        problems.sort_by_key(|problem| Reverse(problem.age));
         let mut seen = BTreeSet::new();
         problems.retain(|problem| seen.insert(format!("{} {}", problem.kind, problem.subject)));
         problems
@@ -207,5 +212,11 @@ fn lost_quorum(link: &LinkStatus) -> Option<Problem> {
         ids.len(),
         ids.join(", ")
     );
-    Some(Problem::new(ProblemKind::LostQuorum, &link.name, message))
+
+    // The quorum was lost with the failure that made half of the replicas unreachable.
+    let failures = link.outboxes.iter().filter_map(|it| it.lasting_failure());
+    let mut ages: Vec<_> = failures.map(|(age, _)| *age).collect();
+    ages.sort_by_key(|age| Reverse(*age));
+    let age = ages[replica_count.div_ceil(2) - 1];
+    Some(Problem::new(ProblemKind::LostQuorum, &link.name, message).with_age(age))
 }

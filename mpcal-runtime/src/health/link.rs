@@ -9,7 +9,7 @@ use super::{Problem, ProblemKind};
 
 /// The time for which a peer must be unreachable, or an outbox full, before that is a problem. Restarts and bursts are
 /// shorter.
-const GRACE_TIME: Duration = Duration::from_secs(3);
+pub(crate) const GRACE_TIME: Duration = Duration::from_secs(3);
 
 /// The time after its last drop for which a link counts as dropping messages.
 const DROP_MEMORY: Duration = Duration::from_secs(10);
@@ -75,6 +75,11 @@ pub enum DropCause {
 }
 
 impl DropCause {
+    /// Returns the subject of the problem that such drops on `link` are.
+    pub(crate) fn subject(self, link: &str) -> String {
+        format!("{link} ({self})")
+    }
+
     /// Returns the explanation for the operator, or `None` if such drops are no problem by themselves.
     fn advice(self) -> Option<&'static str> {
         Some(match self {
@@ -146,7 +151,8 @@ impl LinkStatus {
                     "cannot reach {peer} for {} s: {error}; check that it runs, and its address and credentials",
                     time.as_secs()
                 );
-                problems.push(Problem::new(ProblemKind::UnreachablePeer, peer, message));
+                let problem = Problem::new(ProblemKind::UnreachablePeer, peer, message);
+                problems.push(problem.with_age(*time));
             }
 
             if let Some(time) = outbox.full_for.filter(|time| *time >= GRACE_TIME) {
@@ -158,7 +164,8 @@ impl LinkStatus {
                     time.as_secs()
                 );
                 let subject = format!("{link}[{}]", outbox.mailbox);
-                problems.push(Problem::new(ProblemKind::FullOutbox, subject, message));
+                let problem = Problem::new(ProblemKind::FullOutbox, subject, message);
+                problems.push(problem.with_age(time));
             }
         }
 
@@ -167,7 +174,7 @@ impl LinkStatus {
                 continue;
             };
             let message = format!("`{link}` has dropped {count} messages because {advice}");
-            let subject = format!("{link} ({cause})");
+            let subject = cause.subject(link);
             problems.push(Problem::new(ProblemKind::DroppedMessages, subject, message));
         }
         problems

@@ -32,7 +32,9 @@ pub struct ProblemLog {
 }
 
 struct OpenProblem {
+    /// The start of the fault, which precedes its first report.
     began_at: Instant,
+    reported_at: Instant,
     logged_at: Instant,
     gauge: Gauge,
 }
@@ -65,8 +67,11 @@ impl ProblemLog {
                 warnings.push((problem.kind, problem.to_string()));
                 self.begin(&key, now)
             });
+            let began_at = now.checked_sub(problem.age).unwrap_or(now);
+            open.began_at = open.began_at.min(began_at);
+
             if now - open.logged_at >= repeat_interval(problem.kind) {
-                let seconds = (now - open.began_at).as_secs();
+                let seconds = (now - open.reported_at).as_secs();
                 let text = format!("{problem} (first reported {seconds} s ago)");
                 warnings.push((problem.kind, text));
                 open.logged_at = now;
@@ -95,6 +100,7 @@ impl ProblemLog {
         gauge.increment(1.0);
         OpenProblem {
             began_at: now,
+            reported_at: now,
             logged_at: now,
             gauge,
         }
@@ -110,6 +116,7 @@ fn repeat_interval(kind: ProblemKind) -> Duration {
         | ProblemKind::UnreachablePeer
         | ProblemKind::LostQuorum
         | ProblemKind::FailedReplica
+        | ProblemKind::LaggingReplica
         | ProblemKind::FullOutbox
         | ProblemKind::DroppedMessages => Duration::from_secs(60),
     }
@@ -160,6 +167,17 @@ mod tests {
             "unreachable-peer: resolved for a after 90 s",
         ];
         assert_eq!(lines, expected);
+    }
+
+    #[test]
+    fn the_duration_of_an_outage_includes_the_time_before_its_report() {
+        let reported_at = host::now() + Duration::from_secs(60);
+        let mut log = ProblemLog::default();
+        let problem = unreachable("a").with_age(Duration::from_secs(22));
+        log.lines(vec![problem], reported_at);
+
+        let lines = log.lines(Vec::new(), reported_at + Duration::from_secs(3));
+        assert_eq!(lines, ["unreachable-peer: resolved for a after 25 s"]);
     }
 
     #[test]
