@@ -47,6 +47,8 @@ pub use net::failure_detector::SwimConfig;
 pub use net::failure_detector::{FailureDetector, FailureDetectorConfig, Monitor};
 #[doc(hidden)]
 pub use net::mailbox::Conversion;
+#[cfg(feature = "deploy")]
+pub(crate) use net::mailbox::LinkTrial;
 pub use net::mailbox::{
     Delivery, MailboxConfig, MailboxLengths, Mailboxes, MailboxesBuilder, Message,
 };
@@ -63,7 +65,8 @@ pub(crate) use net::{
     exposure::is_loopback,
     failure_detector::{WatchId, Watcher},
     mailbox::{
-        AnyIndex, AnyMailboxes, Control, DrainGoal, Listing, MailboxSettings, MailboxTypes, ToValue,
+        AnyIndex, AnyMailboxes, Control, DrainGoal, Listing, MailboxSettings, MailboxTypes,
+        StalledInbox, ToValue,
     },
     tunnel::Tunnels,
 };

@@ -3,16 +3,19 @@
 //! It is on the node's own port, and has the cluster's authentication. The request is `true` if it asks for variables.
 //! The response is a [`NodeReport`] in JSON, which unlike the positional encoding survives the addition of fields.
 //!
-//! An idle node opens no connections, so it would not know that its peers refuse it. The node therefore tries a handshake
-//! with each peer before it answers. It stores no result, so a refusal is reported exactly as long as it lasts.
+//! An idle node opens no connections, so it would not know that its peers refuse it. The node therefore performs
+//! [`trials`] before it answers.
+
+mod trials;
 
 use std::io;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use futures_util::future::{join, join_all};
+use futures_util::future::join;
 use tracing::Instrument;
 
+use self::trials::Trials;
 use super::cluster::NodeSpec;
 use super::error::Result;
 use super::node::NodeCore;
@@ -26,11 +29,8 @@ const CHANNEL: &str = "mpcal.status";
 /// The time that a connection has to send its request.
 const REQUEST_TIME: Duration = Duration::from_secs(5);
 
-/// The time that a peer has for a trial handshake. A report may take as long, so the command allows for it.
+/// The time that a peer has for its trial handshakes. A report may take as long, so the command allows for it.
 const TRIAL_TIME: Duration = Duration::from_secs(1);
-
-/// The result of a trial handshake that the peer has ended without a reason.
-const CLOSED: &str = "the peer closed the connection during the handshake: its log says why";
 
 pub(super) const VARIABLES_REFUSED: &str = "variables are users' data: to serve them, set `expose_variables = true` in the node's cluster file";
 
@@ -58,46 +58,16 @@ async fn answer(mut control: Control, node: Weak<NodeCore>) -> io::Result<()> {
 
     let disclosure = core.allowed_disclosure(wants_variables);
     let report = core.report(disclosure.unwrap_or(Disclosure::Nothing));
+    let mut trials = Trials::new(&core);
+    drop(core);
 
-    let mut peers = core.health.nodes.lock().clone();
-    peers.retain(|peer| peer.name != core.spec().name);
-    let mut trials = Vec::new();
-    for peer in &peers {
-        trials.push(find_refusal(peer, &core.cluster.settings.mailboxes));
-    }
+    let (mut report, _) = join(report, host::timeout(TRIAL_TIME, trials.finish())).await;
+    trials.add_to(&mut report);
+    let sent = control.send(&serde_json::to_string(&report)?).await;
 
-    let (mut report, refusals) = join(report, join_all(trials)).await;
-    for (peer, refusal) in peers.iter().zip(refusals) {
-        if let Some(refusal) = refusal {
-            report.add_refusal(peer, refusal);
-        }
-    }
-    control.send(&serde_json::to_string(&report)?).await
-}
-
-/// Tries a handshake with `peer`, and returns the reason if either side refuses the other's credentials.
-///
-/// Returns `None` for a peer that cannot be reached, because a network may let connections through in one direction only.
-async fn find_refusal(peer: &NodeSpec, config: &MailboxConfig) -> Option<String> {
-    use io::ErrorKind::{ConnectionRefused, InvalidData, PermissionDenied};
-
-    let address = peer.address.channel(CHANNEL);
-    let trial = host::timeout(TRIAL_TIME, Control::connect(&address, config));
-    let error = trial.await.ok()?.err()?;
-
-    // The handshake's errors have a message, and those of the operating system have none.
-    let is_explained = error.get_ref().is_some()
-        && matches!(
-            error.kind(),
-            ConnectionRefused | InvalidData | PermissionDenied
-        );
-    if is_explained {
-        return Some(error.to_string());
-    }
-
-    // A peer that refuses a certificate may close the connection without a reason.
-    let uses_tls = config.connects_with_tls();
-    (uses_tls && Control::is_closed_by_peer(&error)).then(|| CLOSED.to_owned())
+    // A slow peer would warn of a handshake that was abandoned.
+    trials.finish().await;
+    sent
 }
 
 /// Asks `node` for its status. It leaves its variables out unless its own cluster file allows them.

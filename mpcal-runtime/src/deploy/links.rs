@@ -122,6 +122,8 @@ impl NodeCore {
         }
 
         let mailboxes = link_settings.open()?;
+        let link = (variable.to_owned(), Arc::downgrade(&mailboxes));
+        self.resources.lock().links.push(link);
         self.drain(&mailboxes);
         match delivery {
             Delivery::Durable => {

@@ -6,8 +6,8 @@ use std::fmt::Display;
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
@@ -87,6 +87,8 @@ pub(super) struct NodeResources {
     pub(super) connection_waits: Vec<Box<dyn Fn() -> Boxed<()> + Send>>,
     /// `true` once all processes of the node have finished. Only the outermost model sets this.
     pub(super) has_finished: Arc<AtomicBool>,
+    /// The mailboxes of this model's links in this shard, each with its variable.
+    pub(super) links: Vec<(String, Weak<AnyMailboxes>)>,
     /// The durable links of all models, each with its name. Only the outermost model has these.
     pub(super) durable_links: Vec<(String, DurableLink)>,
     /// For each reliable link of all models, the function that names the inboxes at which messages may not have arrived.

@@ -59,6 +59,8 @@ pub(super) struct Plan {
     pub(super) durable: BTreeSet<String>,
     /// The patterns that the program replaces, each with its replacement.
     pub(super) stored_names: BTreeMap<String, String>,
+    /// The process declarations that read `Requests`.
+    pub(super) fronts: BTreeSet<&'static str>,
     /// The variables of the standard leases.
     pub(super) leases: BTreeSet<&'static str>,
     /// The constant of each open set, by the name of its process declaration.

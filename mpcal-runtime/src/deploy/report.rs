@@ -3,20 +3,24 @@
 //! The serde form is the node's JSON status. Nodes and commands of different releases exchange it, so add only fields
 //! with defaults.
 
+mod flow;
 mod text;
+mod waits;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
-use super::aliasing::Provider;
+use self::flow::Flow;
+use self::waits::StalledInboxes;
 use super::node::{NodeCore, NodeHandle};
 use crate::exec::probe::Activity;
 use crate::health::{LinkStatus, OutboxStatus, Problem};
 use crate::host::Boxed;
 use crate::resource::Listing;
-use crate::txn::explanation::{BlockedPath, Detail, Obstacle};
+use crate::txn::explanation::{BlockedPath, Detail};
 use crate::value::abridged;
 
 /// The status of a node. Returned by [`NodeHandle::report`].
@@ -48,6 +52,27 @@ pub(super) struct ProcessReport {
     /// `true` if the process is blocked, and no timer, client or call can wake it.
     pub(super) waits_for_processes: bool,
     pub(super) variables: Vec<VariableReport>,
+    /// `true` if work enters the model through this process.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_front: bool,
+    /// The inboxes from which the process has read nothing for seconds.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) unread: Vec<UnreadReport>,
+    /// The inboxes for which the process has a message and no room, such as `net[2]`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) blocked_sends: Vec<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(super) struct UnreadReport {
+    pub(super) link: String,
+    pub(super) mailbox: String,
+    pub(super) messages: usize,
+    pub(super) seconds: u64,
+    /// `true` if requests reach this link before anything that the process waits for.
+    pub(super) is_upstream: bool,
+    /// `true` if the process reads this inbox, and its guard turns the messages down.
+    pub(super) is_rejected: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -63,6 +88,9 @@ pub(super) struct PeerReport {
     pub(super) address: String,
     pub(super) connected: bool,
     pub(super) error: Option<String>,
+    /// The failure of a trial handshake that need not be a fault: the peer is slow, or has opened the connection itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) dial_error: Option<String>,
 }
 
 /// The sum of the queues to one mailbox, over all shards and senders.
@@ -143,15 +171,28 @@ impl NodeCore {
     async fn process_reports(self: &Arc<Self>, disclosure: Disclosure) -> Vec<ProcessReport> {
         let cores = self.with_descendants();
         let mut requests = Vec::new();
+        let mut flows = BTreeMap::new();
         for core in &cores {
+            // The shards of a model have the same plan.
+            let flow = flows.entry(core.model);
+            let flow = flow.or_insert_with(|| Arc::new(Flow::of(&core.plan)));
+
+            let mut stalled = core.stalled_inboxes();
             for process in (0..core.placement.len()).filter(|process| core.is_local(*process)) {
-                requests.push(core.process_report(process, disclosure));
+                let inboxes = stalled.remove(&process).unwrap_or_default();
+                requests.push(core.process_report(process, disclosure, inboxes, flow.clone()));
             }
         }
         join_all(requests).await
     }
 
-    async fn process_report(&self, process: usize, disclosure: Disclosure) -> ProcessReport {
+    async fn process_report(
+        &self,
+        process: usize,
+        disclosure: Disclosure,
+        stalled: StalledInboxes,
+        flow: Arc<Flow>,
+    ) -> ProcessReport {
         let wants_variables = disclosure == Disclosure::Variables;
         let detail = if wants_variables {
             Detail::Variables
@@ -162,6 +203,8 @@ impl NodeCore {
         let is_internal = |path: &BlockedPath| self.waits_for_processes(process, path);
         let waits_for_processes =
             found.activity == Activity::Blocked && found.paths.iter().all(is_internal);
+        let unread = self.unread_reports(process, &found.paths, stalled, &flow);
+        let blocked_sends = self.blocked_sends(process, &found.paths);
 
         let mut waits = Vec::new();
         for path in &mut found.paths {
@@ -188,43 +231,45 @@ impl NodeCore {
             waits,
             waits_for_processes,
             variables: found.variables.into_iter().map(variable).collect(),
+            is_front: flow.is_front(planned.name),
+            unread,
+            blocked_sends,
         }
     }
+}
 
-    /// Returns `true` if only the step of another process can unblock `path`.
-    fn waits_for_processes(&self, process: usize, path: &BlockedPath) -> bool {
-        let is_internal = |resource: &String| {
-            let parameter = resource.split('[').next().unwrap_or(resource);
-            self.is_link_or_variable(process, parameter)
-        };
-        let is_internal_obstacle = match &path.obstacle {
-            Obstacle::Read(resource) | Obstacle::Write(resource) => is_internal(resource),
-            Obstacle::Guard { .. } | Obstacle::EmptySet => true,
-            // The model can take a step without an effect, so it is in no deadlock.
-            Obstacle::Other | Obstacle::NoEffect => false,
-        };
+#[cfg(feature = "deploy")]
+impl QueueReport {
+    /// The separator in the name of an outbox whose process shares its node, such as `2 from 1`.
+    const FROM: &str = " from ";
 
-        // A timer that the path has read can send the step down another path, and a new member can send a message.
-        is_internal_obstacle
-            && path.reads.iter().all(|(resource, _)| is_internal(resource))
-            && self.plan.open_sets.is_empty()
+    /// Returns the index of the mailbox.
+    pub(super) fn receiver(&self) -> &str {
+        let parts = self.mailbox.rsplit_once(Self::FROM);
+        parts.map_or(&self.mailbox, |(receiver, _)| receiver)
     }
 
-    /// Returns `true` if `parameter` is a standard link or a plain variable. A parameter that gets an expression has no
-    /// alias, and may have any resource.
-    fn is_link_or_variable(&self, process: usize, parameter: &str) -> bool {
-        let name = self.plan.processes[process].name;
-        self.plan.aliases.iter().any(|(variable, aliases)| {
-            let is_link = self.plan.links.contains_key(variable);
-            aliases.iter().any(|alias| {
-                let is_plain = alias.provider == Provider::Variable;
-                (alias.process, alias.parameter) == (name, parameter) && (is_link || is_plain)
-            })
-        })
+    /// Returns the id of the sending process, if it has an outbox of its own.
+    pub(super) fn sender(&self) -> Option<&str> {
+        let parts = self.mailbox.rsplit_once(Self::FROM);
+        parts.map(|(_, sender)| sender)
     }
 }
 
 impl NodeReport {
+    /// Returns the number of the node's shards, or `None` while it starts.
+    #[cfg(feature = "deploy")]
+    pub(super) fn shard_count(&self) -> Option<usize> {
+        self.processes.iter().map(|it| it.shard + 1).max()
+    }
+
+    /// Returns `false` if the node starts or stops.
+    #[cfg(feature = "deploy")]
+    pub(super) fn has_open_links(&self) -> bool {
+        let reason = self.not_ready.as_deref();
+        reason.is_none_or(|reason| reason != super::health::STOPPING && !self.processes.is_empty())
+    }
+
     fn add_link(&mut self, link: &LinkStatus) {
         for (mailbox, count) in &link.inboxes {
             self.queue(&link.name, mailbox, None).messages += count;
@@ -281,12 +326,12 @@ impl NodeReport {
         }
     }
 
-    /// Records that a handshake with `node` has just failed for `reason`. The error of a link takes precedence.
+    /// Returns the entry of `node`, which is added if it has no link.
     #[cfg(feature = "deploy")]
-    pub(super) fn add_refusal(&mut self, node: &super::NodeSpec, reason: String) {
+    pub(super) fn peer_named(&mut self, node: &super::NodeSpec) -> &mut PeerReport {
         let peer = self.peer(&node.address.to_string());
         peer.node = Some(node.name.clone());
-        peer.error.get_or_insert(reason);
+        peer
     }
 
     fn peer(&mut self, address: &str) -> &mut PeerReport {

@@ -1,5 +1,9 @@
 //! The command `--status`: asks all nodes, and prints their status, who waits for whom, and the likely cause.
 
+mod readers;
+#[cfg(test)]
+mod tests;
+
 use std::fmt::{self, Display, Formatter};
 use std::io;
 use std::time::Duration;
@@ -10,7 +14,7 @@ use crate::deploy::cluster::{AnyCluster, NodeSpec};
 use crate::deploy::inquiry;
 use crate::deploy::report::{NodeReport, PeerReport, ProcessReport, QueueReport};
 use crate::exec::probe::Activity;
-use crate::health::ProblemKind;
+use crate::health::{DropCause, Problem, ProblemKind};
 use crate::host;
 
 /// The time that a node has to answer. A process in a long step takes a second of it.
@@ -108,11 +112,8 @@ impl Diagnosis {
             return false;
         };
 
-        // The outbox of a process that shares its node has a name such as `2 from 1`.
         let is_its_inbox = |inbox: &QueueReport| {
-            let sender = queue.mailbox.strip_prefix(&inbox.mailbox);
-            let is_same_mailbox =
-                sender.is_some_and(|it| it.is_empty() || it.starts_with(" from "));
+            let is_same_mailbox = [&queue.mailbox, queue.receiver()].contains(&&*inbox.mailbox);
             inbox.to.is_none() && inbox.link == queue.link && is_same_mailbox
         };
         let receivers = self.reports().filter(|report| report.address == *address);
@@ -155,6 +156,7 @@ impl Diagnosis {
     fn causes(&self) -> Vec<String> {
         let mut causes: Vec<_> = self.answers.iter().filter_map(Answer::fault).collect();
         causes.extend(self.problems(&[ProblemKind::FailedDisk, ProblemKind::HungFsync]));
+        causes.extend(self.shard_fault());
         for report in self.reports() {
             let peers = report.peers.iter();
             causes.extend(peers.filter_map(|peer| self.link_fault(report, peer)));
@@ -166,8 +168,9 @@ impl Diagnosis {
         // These follow from any fault above.
         if causes.is_empty() {
             for report in self.reports() {
-                let unnamed = report.peers.iter().filter(|peer| peer.node.is_none());
-                causes.extend(unnamed.filter_map(|peer| {
+                let is_unasked =
+                    |peer: &&PeerReport| self.report_of(peer.node.as_deref()).is_none();
+                causes.extend(report.peers.iter().filter(is_unasked).filter_map(|peer| {
                     let error = peer.error.as_ref()?;
                     Some(format!(
                         "`{}` cannot reach {}: {error}",
@@ -183,9 +186,10 @@ impl Diagnosis {
         if causes.is_empty() {
             causes.extend(self.problems(&[
                 ProblemKind::LostQuorum,
-                ProblemKind::FullOutbox,
-                ProblemKind::DroppedMessages,
+                ProblemKind::FailedReplica,
+                ProblemKind::LaggingReplica,
             ]));
+            causes.extend(self.congestion());
             for report in self.reports() {
                 let reason = report.not_ready.as_ref();
                 causes.extend(
@@ -196,10 +200,45 @@ impl Diagnosis {
         causes
     }
 
+    /// Names the processes that do not read, or else the queues that overflow. Adds drops that have other causes.
+    fn congestion(&self) -> Vec<String> {
+        let mut lines = self.stalled_readers();
+        let has_reader = !lines.is_empty();
+
+        lines.extend(self.problems_where(|problem| {
+            let mut overflows = [DropCause::FullInbox, DropCause::FullOutbox].into_iter();
+            let is_drop = problem.kind == ProblemKind::DroppedMessages;
+            let is_overflow = problem.kind == ProblemKind::FullOutbox
+                || (is_drop && overflows.any(|it| problem.subject.ends_with(&it.subject(""))));
+            if is_overflow { !has_reader } else { is_drop }
+        }));
+        lines
+    }
+
+    /// Names two nodes with different numbers of shards.
+    fn shard_fault(&self) -> Option<String> {
+        let counts = || {
+            let reports = self.reports();
+            reports.filter_map(|report| Some((report.shard_count()?, &report.node)))
+        };
+        let (fewest, smallest) = counts().min()?;
+        let (most, largest) = counts().max()?;
+        (fewest < most).then(|| {
+            format!(
+                "`{largest}` has {most} shards, but `{smallest}` has {fewest}, so the further shards wait: restart \
+                 all nodes with the same `shards`"
+            )
+        })
+    }
+
     fn problems(&self, kinds: &[ProblemKind]) -> Vec<String> {
+        self.problems_where(|problem| kinds.contains(&problem.kind))
+    }
+
+    fn problems_where(&self, is_wanted: impl Fn(&Problem) -> bool) -> Vec<String> {
         let mut lines = Vec::new();
         for report in self.reports() {
-            for problem in report.problems.iter().filter(|it| kinds.contains(&it.kind)) {
+            for problem in report.problems.iter().filter(|it| is_wanted(it)) {
                 lines.push(format!("on `{}`, {}", report.node, problem.message));
             }
         }
@@ -208,13 +247,13 @@ impl Diagnosis {
 
     /// Explains why the node of `report` cannot reach a `peer` that has answered this command.
     fn link_fault(&self, report: &NodeReport, peer: &PeerReport) -> Option<String> {
-        let error = peer.error.as_ref()?;
+        let error = peer.error.as_ref().or(peer.dial_error.as_ref())?;
         let target = self.report_of(peer.node.as_deref())?;
         let (from, to) = (&report.node, &target.node);
         if peer.address != target.address {
             return Some(format!(
                 "`{from}` connects to `{to}` at {}, but `{to}` has the address {}: correct the cluster file of `{from}`, and \
-                 send it SIGHUP",
+                 send it SIGHUP ({error})",
                 peer.address, target.address
             ));
         }
@@ -223,11 +262,19 @@ impl Diagnosis {
             return Some(format!("`{to}` refuses `{from}`: {reason}"));
         }
 
+        // A node that starts, stops or lacks a shard has closed links. Each of these has a line of its own.
+        let lacks_links = !target.has_open_links() || target.shard_count() < report.shard_count();
+        if peer.error.is_none() || lacks_links {
+            return None;
+        }
+
         let back = target
             .peers
             .iter()
             .find(|it| it.node.as_ref() == Some(from));
         let scope = match back {
+            // A node also refuses a peer for which it has a wrong address.
+            Some(back) if back.error.is_some() && back.address != report.address => return None,
             Some(back) if back.error.is_some() => "in both directions",
             Some(back) if back.connected => "in this direction only",
             Some(_) | None => "at least in this direction",
@@ -236,6 +283,28 @@ impl Diagnosis {
             "`{from}` cannot reach `{to}`, although both answer this command: {error}. The path between them fails \
              {scope}; unless that error names another cause, check the network and the firewall"
         ))
+    }
+
+    /// Returns a line for each trial that has failed without proving a fault.
+    fn untried_links(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        for report in self.reports() {
+            for peer in &report.peers {
+                let target = self.report_of(peer.node.as_deref());
+                let is_serving =
+                    |it: &NodeReport| it.address == peer.address && it.not_ready.is_none();
+                if let Some(error) = &peer.dial_error
+                    && target.is_some_and(is_serving)
+                {
+                    lines.push(format!(
+                        "`{}` could not try its links to {}: {error}. If this persists, check the firewall",
+                        report.node,
+                        name_of(peer)
+                    ));
+                }
+            }
+        }
+        lines
     }
 
     fn describe_deadlock(&self) -> String {
@@ -337,7 +406,9 @@ impl Display for Diagnosis {
             }
         }
 
-        let warnings = self.problems(&[ProblemKind::ExpiringCertificate, ProblemKind::NoSecret]);
+        let mut warnings =
+            self.problems(&[ProblemKind::ExpiringCertificate, ProblemKind::NoSecret]);
+        warnings.extend(self.untried_links());
         let sections = [
             ("Waiting", self.waits()),
             ("Warnings", warnings),

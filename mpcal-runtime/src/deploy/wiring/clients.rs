@@ -117,8 +117,13 @@ impl Usage {
             .map(|(console, _)| console)
     }
 
-    fn survey_client(&self, plan: &mut Plan, has_open_count: bool) {
+    fn survey_requests(&self, plan: &mut Plan) {
         self.configurable(plan, REQUEST_SETTINGS);
+        plan.fronts.insert(self.name);
+    }
+
+    fn survey_client(&self, plan: &mut Plan, has_open_count: bool) {
+        self.survey_requests(plan);
         self.survey_state(plan, has_open_count);
         plan.durable
             .extend(has_open_count.then(|| self.own_pattern()));
@@ -251,7 +256,7 @@ impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
     /// Binds `Requests` to a queue.
     pub fn requests(self) -> Result<Erased<I, R, W>> {
         let name = format!("the requests {}", self.queue_name());
-        let survey = |usage: &Usage, plan: &mut Plan| usage.configurable(plan, REQUEST_SETTINGS);
+        let survey = |usage: &Usage, plan: &mut Plan| usage.survey_requests(plan);
         self.parameter.bind(
             survey,
             |usage @ Usage { target, .. }, start @ Start { core, .. }| {

@@ -111,6 +111,7 @@ mod status;
 #[cfg(feature = "tls")]
 mod tls;
 mod transport;
+mod trial;
 mod types;
 mod unread;
 mod versions;
@@ -137,7 +138,9 @@ use self::erased::Write;
 pub(crate) use self::index::AnyIndex;
 pub(crate) use self::opening::MailboxSettings;
 pub(crate) use self::outbox::DrainGoal;
-pub(crate) use self::status::Listing;
+pub(crate) use self::status::{Listing, StalledInbox};
+#[cfg(feature = "deploy")]
+pub(crate) use self::trial::LinkTrial;
 pub(crate) use self::types::{MailboxTypes, ToValue};
 use super::credentials::AcceptedCredentials;
 use super::secret::Secret;

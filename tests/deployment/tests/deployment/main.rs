@@ -46,6 +46,7 @@ mod simulation;
 mod standard_models;
 mod standard_refinement;
 mod standard_resources;
+mod unread;
 mod upgrades;
 mod warnings;
 mod wiring;

@@ -232,6 +232,48 @@ async fn an_idle_cluster_reports_a_refusal_as_long_as_it_lasts() -> Result<()> {
 }
 
 #[tokio::test]
+async fn an_idle_cluster_reports_a_link_that_would_not_work() -> Result<()> {
+    let site = Site::new();
+    let file = site.file("cluster.toml", "shards = 2", site.server);
+    let _server = Program::node(&file, "server").await?;
+
+    for (settings, server, cause) in [
+        (
+            "shards = 2",
+            free_address(),
+            "`client` connects to `server` at",
+        ),
+        (
+            "shards = 3",
+            site.server,
+            "`client` has 3 shards, but `server` has 2",
+        ),
+    ] {
+        let own = site.file("own.toml", settings, server);
+        let mut client = Program::node(&own, "client").await?;
+        assert_eq!(site.status(cause).await.0, Some(1));
+        client.child.kill().await?;
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn an_idle_cluster_reports_a_node_with_other_constants() -> Result<()> {
+    let site = Site::new();
+    let file = site.file("cluster.toml", "", site.server);
+    let _server = Program::node(&file, "server").await?;
+
+    let own = site.file("own.toml", "", site.server);
+    let text = std::fs::read_to_string(&own)?;
+    std::fs::write(&own, text.replace("NumClients = 1", "NumClients = 2"))?;
+    let _client = Program::node(&own, "client").await?;
+
+    let refusal = "`server` refuses `client`: the nodes have different constants";
+    assert_eq!(site.status(refusal).await.0, Some(1));
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_frozen_node_is_told_from_one_that_is_down() -> Result<()> {
     let site = Site::new();
     let [mut server, mut client] = site.start("").await?;

@@ -395,6 +395,10 @@ impl Endpoint {
             Ok((handshake, remote, permit))
         });
         let (mut handshake, remote, _permit) = authenticated.await??;
+        if !remote.sends {
+            return timeout(limit, self.answer_trial(handshake)).await?;
+        }
+
         let (link, send_guard) = self.claim_return_path(&remote, from.ip()).unzip();
         let send_guard = link.as_ref().map(|link| link.peer.clone()).zip(send_guard);
         let served = async {

@@ -19,6 +19,7 @@ use super::meter::LinkMeter;
 use super::outbox::{DrainGoal, Outbox};
 use super::routes::{RouteOptions, Routes, Tasks};
 use super::senders::Senders;
+use super::status::InboxStalls;
 use super::types::{MailboxTypes, Outgoing};
 use super::{Delivery, MailboxConfig};
 use crate::base::error::{Abort, Error, StepResult};
@@ -43,6 +44,7 @@ pub(crate) struct AnyMailboxes {
     pub(super) delivery: Delivery,
     pub(super) senders: Senders,
     pub(super) dead_letters: OnceLock<Arc<DeadLetters>>,
+    pub(super) inbox_stalls: InboxStalls,
     /// The network endpoint, or `None` if all mailboxes are local.
     pub(super) endpoint: Option<Arc<Endpoint>>,
     /// The listener and connection tasks, which are aborted when this field is dropped.
@@ -104,6 +106,7 @@ impl AnyMailboxes {
             delivery,
             senders: Senders::default(),
             dead_letters: OnceLock::new(),
+            inbox_stalls: InboxStalls::default(),
             endpoint: None,
             tasks: Arc::default(),
         })

@@ -19,6 +19,7 @@ use super::payload::{ByteLimits, MAX_MESSAGE};
 use super::persistence::MailboxWal;
 use super::routes::{RouteOptions, Routes};
 use super::senders::Senders;
+use super::status::InboxStalls;
 use super::types::MailboxTypes;
 use super::unread::UnreadBytes;
 use super::versions::{UpgradeOptions, Versions};
@@ -395,6 +396,7 @@ impl MailboxSettings {
                 delivery,
                 senders,
                 dead_letters: OnceLock::new(),
+                inbox_stalls: InboxStalls::default(),
                 endpoint: Some(endpoint),
                 tasks,
             }))

@@ -1,12 +1,18 @@
 //! The state of a set of mailboxes, for a node's status and its problems.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::time::Instant;
 
 use super::erased::AnyMailboxes;
 use super::outbox::Outbox;
 use super::{Mailboxes, Message};
-use crate::health::{DropCause, LinkStatus, OutboxStatus};
-use crate::value::Data;
+use crate::health::{DropCause, GRACE_TIME, LinkStatus, OutboxStatus};
+use crate::host;
+use crate::value::{Data, Value};
 
 /// The outboxes that a status lists.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -14,6 +20,18 @@ pub(crate) enum Listing {
     All,
     /// Those with messages or a failure. A node with thousands of shards cannot describe all others every second.
     Busy,
+}
+
+/// For the position of each inbox with messages, its number of consumed ones, and the time of the first observation that
+/// found that number. The observer keeps the time, so that readers pay nothing.
+#[derive(Default)]
+pub(super) struct InboxStalls(Mutex<BTreeMap<usize, (u64, Instant)>>);
+
+/// An inbox with messages, none of which has been read for longer than a burst explains.
+pub(crate) struct StalledInbox {
+    pub(crate) index: Value,
+    pub(crate) message_count: usize,
+    pub(crate) stalled_for: Duration,
 }
 
 impl<K: Data, M: Message> Mailboxes<K, M> {
@@ -40,8 +58,8 @@ impl AnyMailboxes {
             ..LinkStatus::default()
         };
 
-        for (index, inbox) in &self.inboxes {
-            let count = inbox.message_count();
+        for (position, (index, _)) in self.inboxes.iter().enumerate() {
+            let (count, _) = self.observe_inbox(position);
             if listing == Listing::All || count > 0 {
                 status.inboxes.push((index.as_value().to_string(), count));
             }
@@ -50,6 +68,41 @@ impl AnyMailboxes {
             endpoint.list_outboxes(listing, &mut status);
         }
         status
+    }
+
+    /// Returns the inboxes that have not moved between the calls of this method and of [`status`](Self::status).
+    pub(crate) fn stalled_inboxes(&self) -> Vec<StalledInbox> {
+        let mut stalled = Vec::new();
+        for (position, (index, _)) in self.inboxes.iter().enumerate() {
+            let (message_count, stalled_for) = self.observe_inbox(position);
+            if stalled_for >= GRACE_TIME {
+                stalled.push(StalledInbox {
+                    index: index.as_value(),
+                    message_count,
+                    stalled_for,
+                });
+            }
+        }
+        stalled
+    }
+
+    /// Returns the number of messages in the inbox at `position`, and the time for which none has been seen to leave.
+    fn observe_inbox(&self, position: usize) -> (usize, Duration) {
+        let (_, inbox) = &self.inboxes[position];
+        let message_count = inbox.message_count();
+        let taken_count = inbox.taken_count();
+
+        let mut stalls = self.inbox_stalls.0.lock();
+        let earlier = stalls.remove(&position);
+        if message_count == 0 {
+            return (0, Duration::ZERO);
+        }
+
+        let now = host::now();
+        let unchanged = earlier.filter(|(count, _)| *count == taken_count);
+        let since = unchanged.map_or(now, |(_, since)| since);
+        stalls.insert(position, (taken_count, since));
+        (message_count, now - since)
     }
 
     fn list_outboxes(&self, listing: Listing, status: &mut LinkStatus) {
@@ -94,11 +147,9 @@ fn absent(outbox: &Arc<Outbox>) -> Option<OutboxStatus> {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
     use crate::conformance::commit;
-    use crate::host::{self, Listener};
+    use crate::host::Listener;
     use crate::resource::{Delivery, MailboxConfig, Peers};
     use crate::{Abort, MappingMacro};
 
@@ -152,6 +203,21 @@ mod tests {
 
         assert!(sender.try_send(&9, &0));
         assert_eq!(drops(&sender)[1], (DropCause::UnknownRecipient, 1));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_inbox_is_stalled_until_a_message_is_read() {
+        let builder = Numbers::builder(&config(Delivery::Reliable));
+        let mut mailboxes = builder.local([1]).open().unwrap();
+        let sent = commit(|section| (0..2).try_for_each(|it| mailboxes.write(section, &1, it)));
+        sent.await.unwrap();
+        let stalled_count = || mailboxes.erased().stalled_inboxes().len();
+
+        assert_eq!(stalled_count(), 0);
+        host::sleep(GRACE_TIME).await;
+        assert_eq!(stalled_count(), 1);
+        mailboxes.receive(&1).await;
+        assert_eq!(stalled_count(), 0);
     }
 
     #[tokio::test]
