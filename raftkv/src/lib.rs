@@ -21,6 +21,7 @@ pub mod network;
 mod problems;
 mod range_limit;
 mod read_lease;
+mod secret_tls;
 pub mod settings;
 pub mod signal;
 mod state;

@@ -7,7 +7,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use hyper_util::rt::TokioIo;
-use mpcal_runtime::host::{self, Address, Duplex};
+use mpcal_runtime::host::{self, Address, Stream};
 use mpcal_runtime::resource::Secret;
 use rustls::pki_types::ServerName;
 use tokio_rustls::TlsConnector;
@@ -23,6 +23,7 @@ use crate::etcd::api::auth_client::AuthClient;
 use crate::etcd::api::kv_client::KvClient;
 use crate::etcd::bootstrap_password;
 use crate::etcd::error::AUTH_NOT_ENABLED;
+use crate::secret_tls::SecretConnector;
 use crate::settings::outgoing_tls;
 
 /// The time limit for opening a connection, including the TLS handshake.
@@ -33,11 +34,13 @@ const KEEP_ALIVE: Duration = Duration::from_secs(8);
 
 /// The login and the TLS settings of a client. The default has neither.
 ///
-/// A cluster's [`Secret`] converts to the login of `root` that works until users are enabled.
+/// A cluster's [`Secret`] converts to the login of `root` that works until users are enabled. The client then encrypts
+/// each connection, and sends nothing to a server that cannot prove that it knows the secret.
 #[derive(Clone, Default)]
 pub struct Credentials {
     login: Option<AuthenticateRequest>,
     tls: Option<TlsConnector>,
+    secret_tls: Option<SecretConnector>,
 }
 
 impl Credentials {
@@ -74,10 +77,14 @@ impl Credentials {
 
 impl From<Option<Secret>> for Credentials {
     fn from(secret: Option<Secret>) -> Self {
-        match secret {
-            Some(secret) => Self::default().user("root", &bootstrap_password(&secret)),
-            None => Self::default(),
-        }
+        let Some(secret) = secret else {
+            return Self::default();
+        };
+        let encrypted = Self {
+            secret_tls: Some(SecretConnector::new(&secret)),
+            ..Self::default()
+        };
+        encrypted.user("root", &bootstrap_password(&secret))
     }
 }
 
@@ -114,6 +121,7 @@ impl Connection {
         let connector = Connector {
             address: address.clone(),
             tls: credentials.tls.clone(),
+            secret_tls: credentials.secret_tls.clone(),
         };
         let channel = Endpoint::from_shared(format!("http://{address}"))
             .map_err(|error| Status::invalid_argument(format!("{address}: {error}")))?
@@ -124,7 +132,10 @@ impl Connection {
 
         let mut token = Token(None);
         if let Some(login) = credentials.login.clone() {
-            match AuthClient::new(channel.clone()).authenticate(login).await {
+            match AuthClient::new(self.channel.clone())
+                .authenticate(login)
+                .await
+            {
                 Ok(response) => {
                     let malformed = |_| Status::internal("the server has sent a malformed token");
                     token.0 = Some(response.into_inner().token.parse().map_err(malformed)?);
@@ -160,22 +171,27 @@ impl Connection {
 struct Connector {
     address: Address,
     tls: Option<TlsConnector>,
+    secret_tls: Option<SecretConnector>,
 }
 
 impl Connector {
-    async fn connect(self) -> io::Result<TokioIo<Box<dyn Duplex>>> {
-        let stream = self.address.connect().await?;
-        let Some(tls) = self.tls else {
-            return Ok(TokioIo::new(Box::new(stream)));
-        };
+    async fn connect(self) -> io::Result<TokioIo<Stream>> {
+        let mut stream = self.address.connect().await?;
+        if let Some(tls) = self.tls {
+            let name = ServerName::try_from(self.address.host()).map_err(io::Error::other)?;
+            stream = Stream::new(tls.connect(name, stream).await?);
+        }
 
-        let name = ServerName::try_from(self.address.host()).map_err(io::Error::other)?;
-        Ok(TokioIo::new(Box::new(tls.connect(name, stream).await?)))
+        // A certificate does not replace this proof, because its authority may also certify other clusters.
+        if let Some(secret_tls) = self.secret_tls {
+            stream = secret_tls.connect(stream).await?;
+        }
+        Ok(TokioIo::new(stream))
     }
 }
 
 impl tonic::codegen::Service<Uri> for Connector {
-    type Response = TokioIo<Box<dyn Duplex>>;
+    type Response = TokioIo<Stream>;
     type Error = io::Error;
     type Future = host::Boxed<io::Result<Self::Response>>;
 

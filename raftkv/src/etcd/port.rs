@@ -38,6 +38,7 @@ use self::metrics::CallCounts;
 use super::EtcdService;
 use super::auth::Certificate;
 use crate::connections::{self, ConnectionLimit, HostExecutor};
+use crate::secret_tls::{self, SecretAcceptor};
 use crate::settings::ClientListener;
 
 /// The first bytes of the HTTP/2 connection preface. No HTTP/1.1 request starts with them.
@@ -64,6 +65,7 @@ pub(super) struct Port {
     service: EtcdService,
     connections: ConnectionLimit,
     calls: CallCounts,
+    secret_tls: SecretAcceptor,
 }
 
 /// The state that all requests of one connection share.
@@ -80,10 +82,12 @@ struct Connection {
 impl Port {
     pub(super) fn new(service: EtcdService) -> Arc<Self> {
         let connections = ConnectionLimit::new(service.settings.api.max_connections);
+        let secret_tls = SecretAcceptor::new(service.settings.consensus.client_secrets());
         Arc::new(Self {
             service,
             connections,
             calls: CallCounts::default(),
+            secret_tls,
         })
     }
 
@@ -114,6 +118,14 @@ impl Port {
         };
         let mut start = [0; HTTP2_START.len()];
         host::timeout(HANDSHAKE_TIMEOUT, stream.read_exact(&mut start)).await??;
+
+        // A client that has the secret starts TLS on any port, also inside the port's own TLS.
+        if start[0] == secret_tls::HANDSHAKE_START {
+            let handshake = RepairedStream::new(stream, &start, false);
+            stream = host::timeout(HANDSHAKE_TIMEOUT, self.secret_tls.accept(handshake)).await??;
+            host::timeout(HANDSHAKE_TIMEOUT, stream.read_exact(&mut start)).await??;
+        }
+
         let is_http2 = start == *HTTP2_START;
         let stream = TokioIo::new(RepairedStream::new(stream, &start, is_http2));
         let api = &self.service.settings.api;

@@ -1,6 +1,6 @@
 //! Tests of `raftkv::client` and of the method that makes its retries safe.
 
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -14,11 +14,10 @@ use raftkv::etcd::api::{CompactionRequest, PutRequest, RequestOp, TxnRequest};
 use raftkv::model::{Action, Command};
 use raftkv::text;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpListener;
 use tonic::Code;
 
 use crate::cluster::TIMEOUT;
-use crate::node::{Node, channel, connect};
+use crate::node::{Node, channel, connect, listen};
 
 fn command(actions: &[&Action]) -> Command {
     Command {
@@ -71,8 +70,7 @@ async fn a_duplicate_gets_the_first_outcome_and_has_no_effect() {
 /// Forwards connections to `port`. While `drops_response` is set, the next response that contains "first" closes its
 /// connection instead.
 async fn proxy(port: u16, drops_response: Arc<AtomicBool>) -> SocketAddr {
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
-    let address = listener.local_addr().unwrap();
+    let (listener, address) = listen().await;
     tokio::spawn(async move {
         while let Ok((client, _)) = listener.accept().await {
             let (mut requests, mut to_client) = client.into_split();

@@ -4,15 +4,20 @@ use std::fs;
 use std::sync::Arc;
 
 use mpcal_runtime::resource::Secret;
-use raftkv::client::{Credentials, Error};
+use raftkv::client::{Client, Credentials, Error};
 use raftkv::cluster::Server;
+use raftkv::etcd::bootstrap_password;
+use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::PrivateKeyDer;
-use rustls::{HandshakeKind, RootCertStore};
+use rustls::server::AlwaysResolvesServerRawPublicKeys;
+use rustls::sign::CertifiedKey;
+use rustls::{HandshakeKind, RootCertStore, ServerConfig};
 use tempfile::TempDir;
-use tokio_rustls::TlsConnector;
+use tokio_rustls::{TlsAcceptor, TlsConnector};
+use tokio_util::io::InspectReader;
 
 use crate::cluster::{TIMEOUT, free_port};
-use crate::node::{Gateway, Node, connect, exchange, json_request, settings};
+use crate::node::{Gateway, Node, connect, exchange, json_request, listen, settings};
 use crate::tls::{Authority, client_builder};
 
 const OLD: &str = "the secret of last year";
@@ -52,11 +57,11 @@ async fn clients_may_use_either_secret_during_a_change() {
     for (flags, expected) in [
         (
             &[("also-accept-secret-file", &*new)][..],
-            [true, true, true],
+            [true, false, true],
         ),
         (
             &[own_new, ("also-accept-no-secret", "true")],
-            [true, true, true],
+            [true, false, true],
         ),
         (
             &[own_new, ("also-accept-secret-file", &*old)],
@@ -237,4 +242,78 @@ async fn a_client_logs_in_once_authentication_is_enabled() {
 
     Gateway::new(node.port).enable_auth().await;
     assert_eq!(client.put("key", "value").await.unwrap(), 2);
+}
+
+#[tokio::test]
+async fn a_client_with_the_secret_sends_nothing_in_plain_text() {
+    let directory = TempDir::new().unwrap();
+    let node = Node::start(&[("secret-file", &write(&directory, "new", NEW))]).await;
+    let (listener, address) = listen().await;
+    let secret = Secret::new(NEW);
+    let client = Client::new([(1, address)].into(), Some(secret.clone()), TIMEOUT);
+
+    let mut sent = Vec::new();
+    let relay = async {
+        let (requests, responses) = listener.accept().await.unwrap().0.into_split();
+        let requests = InspectReader::new(requests, |bytes| sent.extend_from_slice(bytes));
+        let mut recorded = tokio::io::join(requests, responses);
+        tokio::io::copy_bidirectional(&mut recorded, &mut connect(node.port).await).await
+    };
+    tokio::select! {
+        version = client.put("key", "a private value") => assert_eq!(version.unwrap(), 1),
+        ended = relay => panic!("{ended:?}"),
+    }
+
+    let sent = String::from_utf8_lossy(&sent);
+    assert!(!sent.contains(&bootstrap_password(&secret)));
+    assert!(!sent.contains("a private value"));
+}
+
+#[tokio::test]
+async fn a_client_with_the_secret_refuses_a_server_with_another_key() {
+    let key = rcgen::KeyPair::generate_for(&rcgen::PKCS_ED25519).unwrap();
+    let key = aws_lc_rs::sign::any_eddsa_type(&key.serialize_der().into()).unwrap();
+    let public = key.public_key().unwrap().to_vec();
+    let pair = Arc::new(CertifiedKey::new(vec![public.into()], key));
+    let config = ServerConfig::builder_with_provider(aws_lc_rs::default_provider().into())
+        .with_safe_default_protocol_versions()
+        .unwrap()
+        .with_no_client_auth()
+        .with_cert_resolver(Arc::new(AlwaysResolvesServerRawPublicKeys::new(pair)));
+
+    let (listener, address) = listen().await;
+    let handshake = async {
+        let stream = listener.accept().await.unwrap().0;
+        TlsAcceptor::from(Arc::new(config)).accept(stream).await
+    };
+    let endpoints = [address];
+    let client = Client::connect(&endpoints, Some(Secret::new(NEW)), TIMEOUT);
+    let (handshake, client) = tokio::join!(handshake, client);
+
+    assert!(handshake.is_err());
+    let error = client.err().unwrap().to_string();
+    assert!(error.contains("invalid peer certificate"), "{error}");
+}
+
+#[tokio::test]
+async fn a_certificate_does_not_replace_the_proof_of_the_secret() {
+    let directory = TempDir::new().unwrap();
+    let [trusted, certificate, key] = write_certificate(&directory, &Authority::new());
+    let new = write(&directory, "new", NEW);
+    let flags = [
+        ("secret-file", &*new),
+        ("cert-file", &*certificate),
+        ("key-file", &*key),
+    ];
+    let node = Node::launch("https", &flags).await;
+    node.wait_for_leader().await;
+    let client = |secret: &str| {
+        let credentials = Credentials::from(Some(Secret::new(secret)));
+        node.client(credentials.tls(trusted.as_ref(), None).unwrap())
+    };
+
+    let error = client(OLD).await.err().unwrap().to_string();
+    assert!(error.contains("check --secret-file"), "{error}");
+    let client = client(NEW).await.unwrap();
+    assert_eq!(client.put("key", "value").await.unwrap(), 1);
 }

@@ -9,7 +9,7 @@ use raftkv::config::Options;
 use raftkv::settings::Settings;
 use serde_json::{Value, json};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
-use tokio::net::TcpStream;
+use tokio::net::{TcpListener, TcpStream};
 use tonic::transport::Channel;
 
 use crate::cluster::{TIMEOUT, free_port};
@@ -85,6 +85,13 @@ pub fn channel(port: u16) -> Channel {
 
 pub async fn connect(port: u16) -> TcpStream {
     TcpStream::connect(("127.0.0.1", port)).await.unwrap()
+}
+
+/// Listens on a free port, for a proxy or a mock.
+pub async fn listen() -> (TcpListener, SocketAddr) {
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
+    let address = listener.local_addr().unwrap();
+    (listener, address)
 }
 
 pub fn base64(text: &str) -> String {
