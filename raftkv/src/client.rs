@@ -148,7 +148,7 @@ impl Client {
         credentials: impl Into<Credentials>,
         timeout: Duration,
     ) -> Result<Self, Error> {
-        let mut client = Self::new(BTreeMap::new(), credentials, timeout);
+        let mut client = Self::with_endpoints(endpoints, credentials.into(), timeout);
         members::discover(&mut client.servers, endpoints, timeout).await?;
         Ok(client)
     }
@@ -160,12 +160,13 @@ impl Client {
         credentials: impl Into<Credentials>,
         timeout: Duration,
     ) -> Self {
-        let mut servers = Servers::new(credentials.into());
-        for address in addresses.into_values() {
-            servers.add(&address.into());
-        }
+        let endpoints: Vec<_> = addresses.into_values().map(Address::from).collect();
+        Self::with_endpoints(&endpoints, credentials.into(), timeout)
+    }
+
+    fn with_endpoints(endpoints: &[Address], credentials: Credentials, timeout: Duration) -> Self {
         Self {
-            servers,
+            servers: Servers::new(endpoints, credentials),
             idle: Mutex::default(),
             can_retry: AtomicBool::new(false),
             timeout,

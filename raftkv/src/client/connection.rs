@@ -118,6 +118,12 @@ impl Connection {
     /// # Errors
     /// Fails if the login does not reach the server, or is refused.
     pub async fn open(address: &Address, credentials: &Credentials) -> Result<Self, Status> {
+        let anonymous = Self::anonymous(address, credentials)?;
+        anonymous.log_in(credentials).await
+    }
+
+    /// Creates a connection that uses only the TLS settings of `credentials`.
+    pub(super) fn anonymous(address: &Address, credentials: &Credentials) -> Result<Self, Status> {
         let connector = Connector {
             address: address.clone(),
             tls: credentials.tls.clone(),
@@ -129,22 +135,22 @@ impl Connection {
             .http2_keep_alive_interval(KEEP_ALIVE)
             .keep_alive_timeout(KEEP_ALIVE)
             .connect_with_connector_lazy(connector);
+        let token = Token(None);
+        Ok(Self { channel, token })
+    }
 
-        let mut token = Token(None);
+    pub(super) async fn log_in(mut self, credentials: &Credentials) -> Result<Self, Status> {
         if let Some(login) = credentials.login.clone() {
-            match AuthClient::new(self.channel.clone())
-                .authenticate(login)
-                .await
-            {
+            match AuthClient::new(self.channel.clone()).authenticate(login).await {
                 Ok(response) => {
                     let malformed = |_| Status::internal("the server has sent a malformed token");
-                    token.0 = Some(response.into_inner().token.parse().map_err(malformed)?);
+                    self.token.0 = Some(response.into_inner().token.parse().map_err(malformed)?);
                 }
                 Err(status) if AUTH_NOT_ENABLED.matches(&status) => {}
                 Err(status) => return Err(status),
             }
         }
-        Ok(Self { channel, token })
+        Ok(self)
     }
 
     /// Returns `true` if the server has issued a token.

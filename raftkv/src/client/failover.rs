@@ -14,6 +14,8 @@ use parking_lot::Mutex;
 use tonic::{Code, Status};
 
 use super::{Connection, Credentials};
+use crate::etcd::api::extension::IdentifyRequest;
+use crate::etcd::api::extension::raftkv_client::RaftkvClient;
 use crate::etcd::api::maintenance_client::MaintenanceClient;
 use crate::etcd::api::{StatusRequest, StatusResponse};
 use crate::etcd::error::{INVALID_TOKEN, NOT_FOR_LEARNER, TOO_MANY_REQUESTS, USER_EMPTY};
@@ -27,7 +29,9 @@ pub(super) const ROUND_PAUSE: Duration = Duration::from_millis(50);
 
 /// The servers of one cluster.
 pub(super) struct Servers {
-    pub credentials: Credentials,
+    credentials: Credentials,
+    /// The addresses that the caller has given. The other servers were discovered.
+    endpoints: Vec<Address>,
     all: Vec<Server>,
     /// The index of the server that gets the first attempt.
     preferred: AtomicUsize,
@@ -55,15 +59,20 @@ pub(super) struct Answer<T> {
 }
 
 impl Servers {
-    pub(super) fn new(credentials: Credentials) -> Self {
-        Self {
+    pub(super) fn new(endpoints: &[Address], credentials: Credentials) -> Self {
+        let mut servers = Self {
             credentials,
+            endpoints: endpoints.to_vec(),
             all: Vec::new(),
             preferred: AtomicUsize::new(0),
             cluster: AtomicU64::new(0),
             seen: AtomicI64::new(0),
             last_failure: Mutex::default(),
+        };
+        for endpoint in endpoints {
+            servers.add(endpoint);
         }
+        servers
     }
 
     /// Adds a server unless it is known, and returns its index.
@@ -92,13 +101,16 @@ impl Servers {
         self.seen.fetch_max(applied_index, Ordering::Relaxed);
     }
 
-    /// Queries a server's status. Fails if the server belongs to another cluster, as one at an advertised
-    /// `localhost` may.
+    /// Queries a server's status. Fails if the server belongs to another cluster.
     pub(super) async fn status(&self, connection: Connection) -> Result<StatusResponse, Status> {
         let mut client = MaintenanceClient::new(connection.transport());
         let status = client.status(StatusRequest {}).await?.into_inner();
+        self.check_cluster(status.header.unwrap_or_default().cluster_id)?;
+        Ok(status)
+    }
 
-        let theirs = status.header.unwrap_or_default().cluster_id;
+    /// Fails unless `theirs` is the id of the cluster that answered first.
+    fn check_cluster(&self, theirs: u64) -> Result<(), Status> {
         let first =
             (self.cluster).compare_exchange(0, theirs, Ordering::Relaxed, Ordering::Relaxed);
         if let Err(ours) = first
@@ -108,7 +120,31 @@ impl Servers {
                 "the server belongs to cluster {theirs:x}, not {ours:x}"
             )));
         }
-        Ok(status)
+        Ok(())
+    }
+
+    /// Opens a connection to `address`, and checks that it leads to this cluster.
+    pub(super) async fn open(&self, address: &Address) -> Result<Connection, Status> {
+        let anonymous = Connection::anonymous(address, &self.credentials)?;
+
+        // A discovered address, such as an advertised `localhost`, may lead to another cluster, which must not get the
+        // password.
+        if self.credentials.has_login() && !self.endpoints.contains(address) {
+            let mut client = RaftkvClient::new(anonymous.transport());
+            match client.identify(IdentifyRequest {}).await {
+                Ok(response) => self.check_cluster(response.into_inner().cluster_id)?,
+                Err(status) if status.code() == Code::Unimplemented => {
+                    return Err(Status::unavailable(
+                        "the server does not name its cluster before a login: add it to the endpoints",
+                    ));
+                }
+                Err(status) => return Err(status),
+            }
+        }
+
+        let connection = anonymous.log_in(&self.credentials).await?;
+        self.status(connection.clone()).await?;
+        Ok(connection)
     }
 
     /// Returns the connection to `server`, and opens it if necessary.
@@ -119,8 +155,7 @@ impl Servers {
             return Ok(connection.clone());
         }
 
-        let connection = Connection::open(&server.address, &self.credentials).await?;
-        self.status(connection.clone()).await?;
+        let connection = self.open(&server.address).await?;
         Ok(cached.insert(connection).clone())
     }
 

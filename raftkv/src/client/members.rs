@@ -67,7 +67,7 @@ async fn list(connection: Connection, linearizable: bool) -> Result<Vec<Member>,
     Ok(members.into_iter().map(Member::from).collect())
 }
 
-/// Adds `endpoints` to `servers`, and then the members that the first of them to answer lists.
+/// Adds to `servers` the members that the first of `endpoints` to answer lists.
 ///
 /// Waits for up to `timeout` while some endpoint accepts connections but is not ready.
 pub(super) async fn discover(
@@ -85,7 +85,7 @@ pub(super) async fn discover(
             let status = match host::timeout(QUERY_TIMEOUT.min(timeout), query).await {
                 Ok(Ok(members)) => {
                     let published = members.iter().filter_map(|member| member.address.as_ref());
-                    for address in endpoints.iter().chain(published) {
+                    for address in published {
                         servers.add(address);
                     }
                     servers.prefer(server);
@@ -152,10 +152,7 @@ impl Client {
     async fn connect_to(&self, member: &Member) -> Result<Connection, Error> {
         let unstarted = || Error::Refused("it has never served this cluster".to_owned());
         let address = member.address.as_ref().ok_or_else(unstarted)?;
-
-        let connection = Connection::open(address, &self.servers.credentials).await?;
-        self.servers.status(connection.clone()).await?;
-        Ok(connection)
+        Ok(self.servers.open(address).await?)
     }
 
     /// Waits until a server knows the leader, and returns the leader's id with the members as of now.

@@ -1,10 +1,12 @@
-//! The methods that raftkv adds to etcd's API: transactions that are safe to retry, and servers of a cluster file.
+//! The methods that raftkv adds to etcd's API: transactions that are safe to retry, servers of a cluster file, and the
+//! cluster's id.
 
 use tonic::{Request, Response, Status};
 
 use super::EtcdService;
 use super::api::extension::{
-    AddServerRequest, AddServerResponse, SubmitRequest, SubmitResponse, raftkv_server,
+    AddServerRequest, AddServerResponse, IdentifyRequest, IdentifyResponse, SubmitRequest,
+    SubmitResponse, raftkv_server,
 };
 use crate::consensus::sessions::RequestId;
 
@@ -48,5 +50,13 @@ impl raftkv_server::Raftkv for EtcdService {
     ) -> Result<Response<AddServerResponse>, Status> {
         self.handle.add_server(request.into_inner().id).await?;
         Ok(Response::new(AddServerResponse {}))
+    }
+
+    async fn identify(
+        &self,
+        _: Request<IdentifyRequest>,
+    ) -> Result<Response<IdentifyResponse>, Status> {
+        let cluster_id = self.handle.cluster_id();
+        Ok(Response::new(IdentifyResponse { cluster_id }))
     }
 }

@@ -1,11 +1,17 @@
 //! Tests of `raftkv::client` and of the method that makes its retries safe.
 
+use std::convert::Infallible;
+use std::future::poll_fn;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use hyper::body::Incoming;
+use hyper::server::conn::http2;
+use hyper::service::service_fn;
+use hyper_util::rt::{TokioExecutor, TokioIo};
 use mpcal_runtime::value::Seq;
-use raftkv::client::{Client, Error};
+use raftkv::client::{Client, Credentials, Error};
 use raftkv::etcd::api::extension::SubmitRequest;
 use raftkv::etcd::api::extension::raftkv_client::RaftkvClient;
 use raftkv::etcd::api::kv_client::KvClient;
@@ -14,10 +20,12 @@ use raftkv::etcd::api::{CompactionRequest, PutRequest, RequestOp, TxnRequest};
 use raftkv::model::{Action, Command};
 use raftkv::text;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tonic::Code;
+use tonic::body::Body;
+use tonic::codegen::Service;
+use tonic::{Code, Status};
 
-use crate::cluster::TIMEOUT;
-use crate::node::{Node, channel, connect, listen};
+use crate::cluster::{TIMEOUT, free_port};
+use crate::node::{Gateway, Node, channel, connect, listen};
 
 fn command(actions: &[&Action]) -> Command {
     Command {
@@ -121,6 +129,67 @@ async fn a_client_never_fails_over_to_another_cluster() {
     assert!(matches!(written, Err(Error::TimedOut)), "{written:?}");
     let stranger = other.client(None).await.unwrap();
     assert_eq!(stranger.get("key").await.unwrap(), None);
+}
+
+/// Forwards gRPC calls to `port`, except those for whose path `intercept` returns a status.
+async fn grpc_proxy(
+    port: u16,
+    intercept: impl Fn(&str) -> Option<Status> + Clone + Send + 'static,
+) -> SocketAddr {
+    let service = service_fn(move |request: hyper::Request<Incoming>| {
+        let status = intercept(request.uri().path());
+        async move {
+            if let Some(status) = status {
+                return Ok::<_, Infallible>(status.into_http());
+            }
+            let mut server = channel(port);
+            poll_fn(|cx| server.poll_ready(cx)).await.unwrap();
+            Ok(server.call(request.map(Body::new)).await.unwrap())
+        }
+    });
+
+    let (listener, address) = listen().await;
+    tokio::spawn(async move {
+        while let Ok((stream, _)) = listener.accept().await {
+            let http = http2::Builder::new(TokioExecutor::new());
+            tokio::spawn(http.serve_connection(TokioIo::new(stream), service.clone()));
+        }
+    });
+    address
+}
+
+#[tokio::test]
+async fn a_discovered_address_gets_a_login_only_if_it_names_the_cluster() {
+    // The server advertises a proxy, which leads to itself, to another cluster, or to a server like etcd.
+    for (is_own, can_identify) in [(true, true), (false, true), (true, false)] {
+        let other = Node::start(&[]).await;
+        let own_port = free_port();
+        let has_login = Arc::new(AtomicBool::new(false));
+        let seen = has_login.clone();
+        let intercept = move |path: &str| {
+            seen.fetch_or(path.ends_with("/Authenticate"), Ordering::SeqCst);
+            (path.ends_with("/Identify") && !can_identify).then(|| Status::unimplemented(""))
+        };
+        let proxy = grpc_proxy(if is_own { own_port } else { other.port }, intercept).await;
+
+        let mut node = Node::start(&[
+            (
+                "listen-client-urls",
+                &format!("http://127.0.0.1:{own_port}"),
+            ),
+            ("advertise-client-urls", &format!("http://{proxy}")),
+        ])
+        .await;
+        node.port = own_port;
+        Gateway::new(node.port).enable_auth().await;
+        let credentials = Credentials::default().user("root", "root");
+        let client = node.client(credentials).await.unwrap();
+        while client.members().await.unwrap()[0].address.is_none() {}
+
+        let status = client.status().await.unwrap().pop_first().unwrap().1;
+        assert_eq!(status.is_ok(), is_own && can_identify, "{status:?}");
+        assert_eq!(has_login.load(Ordering::SeqCst), status.is_ok());
+    }
 }
 
 #[tokio::test]

@@ -363,6 +363,7 @@ pub(super) static METHODS: &[Method] = &[
         needs::resign
     ),
     unary!("raftkvpb.Raftkv/AddServer", [], Raftkv::add_server, root),
+    unary!("raftkvpb.Raftkv/Identify", [], Raftkv::identify, anybody, on_learner: |_| true),
     unary!("grpc.health.v1.Health/Check", [], Health::check, anybody, on_learner: |_| true),
     streamed!("grpc.health.v1.Health/Watch", [], Health::watch, anybody, on_learner: |_| true),
 ];
