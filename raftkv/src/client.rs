@@ -175,18 +175,30 @@ impl Client {
 
     /// Returns the value and version of `key`, or `None` if the key does not exist. The read is linearizable.
     ///
+    /// The empty key, which only releases up to 0.1.5 could write, needs the permission to read all keys.
+    ///
     /// # Errors
     /// Fails like [`run`](Self::run).
     pub async fn get(&self, key: &str) -> Result<Option<Entry>, Error> {
-        let range = |connection: Connection| async move {
-            let request = RangeRequest {
+        // etcd's API cannot name the empty key, but that is the first of all keys.
+        let request = &match key {
+            "" => RangeRequest {
+                key: transaction::UNBOUNDED,
+                range_end: transaction::UNBOUNDED,
+                limit: 1,
+                ..RangeRequest::default()
+            },
+            _ => RangeRequest {
                 key: key.to_owned().into(),
                 ..RangeRequest::default()
-            };
-            connection.kv().range(request).await
+            },
         };
+        let range =
+            |connection: Connection| async move { connection.kv().range(request.clone()).await };
         let response = self.in_time(self.read(range)).await?;
-        Ok(response.get_ref().kvs.first().map(Entry::from))
+
+        let first = response.get_ref().kvs.first();
+        Ok(first.filter(|pair| pair.key == key).map(Entry::from))
     }
 
     /// Writes `value` to `key` and returns the key's new version.

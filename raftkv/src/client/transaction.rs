@@ -17,7 +17,7 @@ use crate::model::{
 use crate::text;
 
 /// The bound that stands for the first key as a range's start, and for no limit as its end.
-const UNBOUNDED: Bytes = Bytes::from_static(&[0]);
+pub(super) const UNBOUNDED: Bytes = Bytes::from_static(&[0]);
 
 /// Returns the `key` and `range_end` of the half-open range `from..to`, or of the key `from` if both are equal.
 pub(super) fn range(from: &Str, to: &Str) -> (Bytes, Bytes) {

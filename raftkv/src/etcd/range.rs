@@ -14,6 +14,8 @@ pub(super) fn keys(key: &[u8], end: &[u8]) -> Result<KeyRange, EtcdError> {
     match end {
         _ if key.is_empty() => Err(NO_KEY),
         [] => Ok(KeyRange::single(blob(key))),
+        // etcd defines this as all keys. They include the empty key, which releases up to 0.1.5 could write.
+        [0] if key == [0] => Ok(KeyRange::all()),
         [0] => Ok(KeyRange::new(blob(key), None)),
         _ => Ok(KeyRange::new(blob(key), Some(blob(end)))),
     }

@@ -10,6 +10,7 @@ use raftkv::etcd::api::maintenance_client::MaintenanceClient;
 use raftkv::etcd::api::watch_client::WatchClient;
 use raftkv::etcd::api::watch_request::RequestUnion;
 use raftkv::etcd::api::{SnapshotRequest, WatchCreateRequest, WatchRequest, WatchResponse};
+use raftkv::store;
 use sha2::{Digest, Sha256};
 use tempfile::TempDir;
 
@@ -241,6 +242,38 @@ async fn save(node: &Node, directory: &Path) -> Result<()> {
         .try_collect()
         .await?;
     Ok(fs::write(directory.join("backup.db"), blobs.concat())?)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stored_empty_key_is_read_saved_and_imported() -> Result<()> {
+    let directory = TempDir::new()?;
+    let directory = directory.path();
+    let source = Node::start(&[]).await;
+    let client = source.client(None).await?;
+    client.put("a", "next").await?;
+    assert_eq!(client.get("").await?, None);
+
+    // No client can write this key any more.
+    let put = store::put(store::blob(b""), store::blob(b"old"), 0);
+    source.server.handle.run(store::single(put)).await?;
+    assert_eq!(client.get("").await?.unwrap().value, "old");
+
+    save(&source, directory).await?;
+    let url = format!("http://127.0.0.1:{}", source.port);
+    snapshot(directory, &format!("import imported.db --from {url}"))?;
+    for name in ["backup", "imported"] {
+        snapshot(directory, &format!("restore {name}.db --data-dir {name}"))?;
+        let data = directory.join(name);
+        let restored = Node::start(&[("data-dir", data.to_str().unwrap())]).await;
+        let client = Client::at(format!("127.0.0.1:{}", restored.port).parse()?);
+        let (pairs, _) = client.all().await?;
+        let pairs: Vec<_> = pairs.into_iter().map(|it| (it.key, it.value)).collect();
+        assert_eq!(
+            pairs,
+            [("".into(), "old".into()), ("a".into(), "next".into())]
+        );
+    }
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread")]
