@@ -34,6 +34,7 @@ use tonic::Code;
 
 pub use self::connection::{Connection, Credentials, Token, Transport};
 use self::failover::Servers;
+pub use self::failover::describe;
 pub use self::members::{Member, Status};
 pub use self::watch::{Event, Watcher};
 use self::write::Session;

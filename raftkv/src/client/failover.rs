@@ -282,7 +282,8 @@ pub(super) fn is_transient(status: &Status) -> bool {
 }
 
 /// Returns the server's message, or the root cause of a failure of the transport.
-pub(super) fn describe(status: &Status) -> String {
+#[must_use]
+pub fn describe(status: &Status) -> String {
     match std::iter::successors(status.source(), |&error| error.source()).last() {
         Some(cause) if is_unsent(status) => cause.to_string(),
         Some(cause) => {

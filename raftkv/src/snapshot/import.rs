@@ -10,13 +10,11 @@ use clap::Args;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use prost::Message;
 use raftkv::backup::{Caveats, Encoder, Header, KeyRecord, LeaseRecord, Record};
-use raftkv::etcd::api::{
-    KeyValue, LeaseLeasesRequest, LeaseTimeToLiveRequest, RangeRequest, ResponseHeader,
-};
+use raftkv::etcd::api::{KeyValue, RangeRequest, ResponseHeader};
 use tempfile::NamedTempFile;
 use tonic::Code;
 
-use super::source::{self, Source, explain};
+use super::source::{self, REQUEST_TIMEOUT, Source, explain};
 
 /// The size in bytes that a page of keys should have.
 const PAGE_BYTES: usize = 16 << 20;
@@ -44,7 +42,7 @@ pub(super) async fn run(arguments: &Arguments) -> Result<()> {
         "{} already exists: choose another file",
         path.display()
     );
-    let source = Source::connect(&arguments.source).await?;
+    let source = Source::connect(&arguments.source, REQUEST_TIMEOUT).await?;
     let ResponseHeader {
         cluster_id,
         revision,
@@ -68,13 +66,7 @@ pub(super) async fn run(arguments: &Arguments) -> Result<()> {
         leases: BTreeSet::new(),
     };
 
-    let listed = source
-        .leases()
-        .lease_leases(LeaseLeasesRequest {})
-        .await
-        .map_err(explain)?
-        .into_inner()
-        .leases;
+    let listed = source.leases().await.map_err(explain)?;
     import
         .copy_leases(listed.iter().map(|lease| lease.id).collect())
         .await?;
@@ -119,11 +111,9 @@ async fn current(source: &Source) -> Result<ResponseHeader> {
         ..RangeRequest::default()
     };
     source
-        .kv()
         .range(request)
         .await
         .map_err(explain)?
-        .into_inner()
         .header
         .context("the response has no header")
 }
@@ -151,19 +141,9 @@ impl Import<'_> {
         ids.retain(|id| *id != 0 && self.leases.insert(*id));
         let source = self.source;
         let look_up = |id| async move {
-            let response = source
-                .leases()
-                .lease_time_to_live(LeaseTimeToLiveRequest { id, keys: false })
-                .await;
+            let ttl = source.granted_ttl(id).await.map_err(explain)?;
             let mut record = LeaseRecord::default();
-            (record.id, record.ttl) = (
-                id,
-                response
-                    .map_err(explain)?
-                    .into_inner()
-                    .granted_ttl
-                    .max(ENDED_TTL),
-            );
+            (record.id, record.ttl) = (id, ttl.max(ENDED_TTL));
             anyhow::Ok(Record::Lease(record))
         };
         let records: Vec<_> = stream::iter(ids)
@@ -188,18 +168,16 @@ impl Import<'_> {
                 limit: limit as i64,
                 ..RangeRequest::default()
             };
-            let page =
-                self.source
-                    .kv()
-                    .range(request)
-                    .await
-                    .map_err(|status| match status.code() {
-                        Code::OutOfRange => anyhow!(
-                            "etcd has compacted revision {revision} during the import: run it again"
-                        ),
-                        _ => explain(status),
-                    });
-            let page = page?.into_inner();
+            let page = self
+                .source
+                .range(request)
+                .await
+                .map_err(|status| match status.code() {
+                    Code::OutOfRange => anyhow!(
+                        "etcd has compacted revision {revision} during the import: run it again"
+                    ),
+                    _ => explain(status),
+                })?;
             self.copy_leases(page.kvs.iter().map(|kv| kv.lease).collect())
                 .await?;
             for KeyValue {
