@@ -141,7 +141,10 @@ impl Connection {
 
     pub(super) async fn log_in(mut self, credentials: &Credentials) -> Result<Self, Status> {
         if let Some(login) = credentials.login.clone() {
-            match AuthClient::new(self.channel.clone()).authenticate(login).await {
+            match AuthClient::new(self.channel.clone())
+                .authenticate(login)
+                .await
+            {
                 Ok(response) => {
                     let malformed = |_| Status::internal("the server has sent a malformed token");
                     self.token.0 = Some(response.into_inner().token.parse().map_err(malformed)?);

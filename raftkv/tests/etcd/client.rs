@@ -11,6 +11,7 @@ use hyper::server::conn::http2;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use mpcal_runtime::value::Seq;
+use parking_lot::Mutex;
 use raftkv::client::{Client, Credentials, Error};
 use raftkv::etcd::api::extension::SubmitRequest;
 use raftkv::etcd::api::extension::raftkv_client::RaftkvClient;
@@ -190,6 +191,32 @@ async fn a_discovered_address_gets_a_login_only_if_it_names_the_cluster() {
         assert_eq!(status.is_ok(), is_own && can_identify, "{status:?}");
         assert_eq!(has_login.load(Ordering::SeqCst), status.is_ok());
     }
+}
+
+#[tokio::test]
+async fn a_server_like_etcd_gets_a_write_again_only_if_it_had_no_effect() {
+    let node = Node::start(&[]).await;
+    let next_failure = Arc::new(Mutex::new(None));
+    let failure = next_failure.clone();
+    let intercept = move |path: &str| match path {
+        "/raftkvpb.Raftkv/Submit" => Some(Status::unimplemented("")),
+        "/etcdserverpb.KV/Txn" => failure.lock().take(),
+        _ => None,
+    };
+    let address = grpc_proxy(node.port, intercept).await;
+    let client = Client::new([(1, address)].into(), None, TIMEOUT);
+    let put_after = async |failure: Status| {
+        *next_failure.lock() = Some(failure);
+        client.put("key", "value").await
+    };
+
+    let busy = put_after(Status::resource_exhausted("etcdserver: too many requests")).await;
+    assert_eq!(busy.unwrap(), 1);
+    let in_doubt = put_after(Status::unavailable("etcdserver: request timed out")).await;
+    assert!(matches!(in_doubt, Err(Error::Forgotten)), "{in_doubt:?}");
+    let denied = put_after(Status::permission_denied("etcdserver: permission denied")).await;
+    assert!(matches!(denied, Err(Error::Refused(_))), "{denied:?}");
+    assert_eq!(client.get("key").await.unwrap().unwrap().version, 1);
 }
 
 #[tokio::test]
