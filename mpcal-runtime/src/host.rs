@@ -5,7 +5,7 @@
 //! to every task that it starts. The rest of this crate reaches the environment only through this module, and the lints
 //! in `clippy.toml` enforce that.
 //!
-//! Tasks always run on a tokio runtime, whose clock a simulator can pause and advance. A host can also delay a task,
+//! Tasks always belong to a tokio runtime, whose clock a simulator can pause and advance. A host can also delay a task,
 //! and give its node a clock that drifts from the runtime's.
 //!
 //! # Examples
@@ -47,7 +47,7 @@ use tokio::time::Instant;
 #[cfg(feature = "swim")]
 pub(crate) use self::clock::time_of_day;
 pub use self::clock::{Sleep, TimedOut, now, sleep, timeout};
-pub(crate) use self::clock::{after, sleep_until};
+pub(crate) use self::clock::{after, later, sleep_until, timeout_at};
 pub use self::datagram::{DatagramSocket, Datagrams};
 pub(crate) use self::disk::read_to_string;
 pub use self::disk::{Access, Disk, DiskFile, disk};
@@ -60,7 +60,7 @@ pub(crate) use self::network::{
 use self::os::Os;
 #[doc(hidden)]
 pub use self::os::raise_open_file_limit;
-pub(crate) use self::os::{create_private_file, file_size_limit, handoff, on_each_tick};
+pub(crate) use self::os::{create_private_file, file_size_limit, on_each_tick, step_pool};
 pub(crate) use crate::base::warning::log_warning;
 
 /// A boxed future that can be sent to another thread.
@@ -136,14 +136,6 @@ pub trait Host: Send + Sync + 'static {
     /// # Errors
     /// Fails if the thread cannot be started.
     fn run_apart(&self, name: &str, work: Boxed<()>) -> io::Result<()>;
-
-    /// Asks the host if the current async task may block its thread briefly, for example to write to the write-ahead
-    /// log. If so, returns a guard, which the task holds for as long as it blocks.
-    ///
-    /// Returns `None` if blocking would stall other tasks. The default implementation always returns `None`.
-    fn start_blocking(&self) -> Option<Box<dyn Send>> {
-        None
-    }
 
     /// Returns the node's file system.
     fn disk(&self) -> Arc<dyn Disk>;
@@ -301,6 +293,31 @@ pub(crate) fn spawn_boxed(future: Boxed<()>) -> AbortHandle {
     tokio::spawn(task(future)).abort_handle()
 }
 
+/// Spawns a task [beside steps](beside_steps). Use it for a task that changes a variable, because it may have to wait for a
+/// step that has locked that variable.
+pub(crate) fn spawn_beside_steps(future: impl Future<Output = ()> + Send + 'static) -> AbortHandle {
+    spawn_boxed(beside_steps(future))
+}
+
+/// Wraps `future` so that it runs on the threads that take a [`Node`](crate::Node)'s steps, where it may block.
+///
+/// Use it for [`Driver::run`](crate::Driver::run), and for a task that exchanges values with a process at each request. Such
+/// a task runs right after the steps that wake it, without a switch of threads. It has no cooperative budget, so a loop that
+/// is always ready should yield.
+///
+/// In a simulation, or if tokio's clock is paused, `future` runs in the task that awaits the result.
+pub fn beside_steps<T: Send + 'static>(
+    future: impl Future<Output = T> + Send + 'static,
+) -> Boxed<T> {
+    step_pool::process(Box::pin(future))
+}
+
+/// Returns `true` in a future that runs [beside steps](beside_steps), and so may block.
+#[must_use]
+pub fn is_beside_steps() -> bool {
+    step_pool::is_current()
+}
+
 /// Runs blocking or long-running `work` in the background on the current host. See [`Host::run_apart`].
 ///
 /// # Errors
@@ -308,12 +325,6 @@ pub(crate) fn spawn_boxed(future: Boxed<()>) -> AbortHandle {
 pub fn run_apart(name: &str, work: impl Future<Output = ()> + Send + 'static) -> io::Result<()> {
     let work = Box::pin(task(work));
     with(|host| host.run_apart(name, work))
-}
-
-/// Asks for permission to block the current thread briefly, for example for an fsync. Returns a guard to hold while
-/// blocking, or `None` if permission is refused. See [`Host::start_blocking`].
-pub(crate) fn start_blocking() -> Option<Box<dyn Send>> {
-    with(Host::start_blocking)
 }
 
 /// Waits until the host allows the current task to continue. Awaiting this function in the middle of an operation gives

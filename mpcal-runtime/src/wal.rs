@@ -57,6 +57,7 @@ use std::task::{Context, Poll, Waker};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
+pub(crate) use self::barrier::CellBarrier;
 pub use self::barrier::FlushBarrier;
 pub use self::byte_migration::Part;
 use self::catalog::Catalog;
@@ -76,7 +77,6 @@ pub(crate) use self::schema::{
 };
 use self::scrub::Scrubbing;
 use self::watermark::WatermarkFile;
-pub(crate) use self::writer::DeferredNotify;
 use self::writer::WalWriter;
 use crate::base::error::{Error, StepResult};
 use crate::host;
@@ -331,6 +331,8 @@ struct WriteBuffer {
     bytes: Vec<u8>,
     /// `true` if the writer thread has been notified of the buffered bytes.
     is_notified: bool,
+    /// `true` if the buffered bytes will be flushed after a turn of the step pool.
+    is_scheduled: bool,
     /// The wakers of the critical sections that wait for space in the buffer.
     waiting: Vec<Waker>,
     /// The sequence number of the last record of any kind that was appended to the log. Unlike `committed`, it also
@@ -657,20 +659,12 @@ impl Wal {
         Ok(())
     }
 
-    /// Appends one record with the given entries, wakes the writer thread, and returns the record's position.
+    /// Appends one record with the given entries, arranges for its flush, and returns the record's position.
     pub(crate) fn append(&self, entries: &[Entry]) -> u64 {
-        self.add(entries, true)
-    }
-
-    /// Appends a record like [`append`](Self::append), for a caller that may flush the log itself. The caller must later
-    /// use `notify` either to flush the record or to wake the writer thread.
-    pub(crate) fn append_without_notify(
-        &self,
-        entries: &[Entry],
-        notify: &mut DeferredNotify,
-    ) -> u64 {
-        notify.defer(self);
-        self.add(entries, false)
+        let is_changed = |deferred: &Entry| entries.iter().any(|entry| entry.name == deferred.name);
+        self.0
+            .deferred
+            .drain(is_changed, |due| self.add_record(due, entries))
     }
 
     /// Appends the log entries that were held back when the resources were opened. These entries record the resources'
@@ -679,30 +673,27 @@ impl Wal {
         if self.0.deferred.affects_stored() && self.0.usable.load(Ordering::Acquire) {
             self.0.deferred.drain(
                 |_| true,
-                |due| (!due.is_empty()).then(|| self.add_record(due, &[], true)),
+                |due| (!due.is_empty()).then(|| self.add_record(due, &[])),
             );
         }
     }
 
-    fn add(&self, entries: &[Entry], notify: bool) -> u64 {
-        let is_changed = |deferred: &Entry| entries.iter().any(|entry| entry.name == deferred.name);
-        self.0
-            .deferred
-            .drain(is_changed, |due| self.add_record(due, entries, notify))
-    }
-
-    fn add_record(&self, deferred: &[Entry], entries: &[Entry], notify: bool) -> u64 {
+    fn add_record(&self, deferred: &[Entry], entries: &[Entry]) -> u64 {
         let all = deferred.iter().chain(entries);
         let changes = all.map(|entry| (&*entry.name, &*entry.change));
 
         // One lock covers the position and the bytes, because recovery takes records that are out of order for damage.
         let mut pending = self.0.pending.lock();
-        let notify = notify && !pending.is_notified;
-        pending.is_notified |= notify;
         let position = pending.push(changes);
-        drop(pending);
-        if notify {
-            self.0.work.notify_one();
+        if pending.is_notified {
+            return position;
+        }
+
+        if !host::step_pool::is_current() {
+            self.0.notify_writer(pending);
+        } else if !std::mem::replace(&mut pending.is_scheduled, true) {
+            drop(pending);
+            host::step_pool::flush_after_turn(self.0.0.clone());
         }
         position
     }

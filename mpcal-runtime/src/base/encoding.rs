@@ -90,6 +90,7 @@ impl postcard::ser_flavors::Flavor for ByteBudget {
         self.try_extend(&[0])
     }
 
+    #[inline]
     fn try_extend(&mut self, bytes: &[u8]) -> Result<(), BufferFull> {
         self.0 = self.0.checked_sub(bytes.len()).ok_or(BufferFull)?;
         Ok(())
@@ -112,6 +113,7 @@ impl postcard::ser_flavors::Flavor for BoundedSink<'_> {
     type PushError = BufferFull;
     type FinalizeError = Infallible;
 
+    #[inline]
     fn try_push(&mut self, byte: u8) -> Result<(), BufferFull> {
         if self.out.len() >= self.limit {
             return Err(BufferFull);
@@ -120,6 +122,7 @@ impl postcard::ser_flavors::Flavor for BoundedSink<'_> {
         Ok(())
     }
 
+    #[inline]
     fn try_extend(&mut self, bytes: &[u8]) -> Result<(), BufferFull> {
         if bytes.len() > self.limit - self.out.len() {
             return Err(BufferFull);

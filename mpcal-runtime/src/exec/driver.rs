@@ -1,4 +1,4 @@
-//! The driver: the asynchronous loop that runs one archetype on tokio.
+//! The driver: the asynchronous loop that runs one archetype.
 //!
 //! The driver runs the critical section at the current label. If the section succeeds, the driver waits for its
 //! resources to be ready and commits it. If the section returns `Retry`, the driver tries the next path, that is, the
@@ -11,19 +11,15 @@
 use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
-use std::task::{Context, Poll};
 
 use futures_util::future::BoxFuture;
 
 use crate::base::error::Error;
 use crate::exec::archetype::Archetype;
-use crate::exec::deferral::Deferral;
-use crate::exec::gathering::Gathering;
 use crate::exec::probe::{Activity, Probe, Report};
 use crate::exec::stepper::{Outcome, Stepper};
-use crate::exec::turn::Turn;
 use crate::host::inspection::{Inspection, StepEffects};
-use crate::host::{self, Host, handoff};
+use crate::host::{self, Host, step_pool};
 use crate::measure::{CounterKind, Meter};
 use crate::step_log::StepLog;
 use crate::txn::explanation::{Detail, Explanation};
@@ -36,6 +32,10 @@ use crate::value::{abridged, with_excerpts};
 /// Before each of these steps, the driver locks the shared state that the previous step accessed. This keeps short
 /// critical sections from starving a long one.
 const PESSIMISTIC_STEPS: u32 = 16;
+
+/// The number of attempts, committed or blocked, after which a driver yields. A longer turn would save writes and fsyncs,
+/// but its peers would have no input meanwhile.
+const TURN_ATTEMPTS: u32 = 128;
 
 /// A function that inspects the section of a failed step before it is rolled back.
 pub(crate) type FailureHook = Box<dyn Fn(&mut Section) + Send + Sync>;
@@ -77,7 +77,8 @@ impl std::ops::AddAssign for Counters {
 
 /// An executor for a single archetype, which runs it to termination or one step at a time.
 ///
-/// Most programs use a [`Node`](crate::Node), which creates a driver for each archetype.
+/// Most programs use a [`Node`](crate::Node), which creates a driver for each archetype. A driver on its own takes its
+/// steps in the task that awaits it, unless that uses [`host::beside_steps`].
 ///
 /// # Examples
 ///
@@ -118,12 +119,11 @@ pub struct Driver<A: Archetype> {
     pub(crate) on_failure: Option<FailureHook>,
     counters: Counters,
     meter: Meter,
-    turn: Turn,
-    gathering: Gathering,
+    /// The number of attempts since the driver last slept or yielded.
+    turn_length: u32,
     /// The number of upcoming steps that lock their shared state in advance (pessimistic locking). A conflict with
     /// another archetype sets it to `PESSIMISTIC_STEPS`, and each step decrements it.
     pessimistic_steps: u32,
-    deferral: Deferral,
 }
 
 impl<A: Archetype> Driver<A> {
@@ -148,8 +148,7 @@ impl<A: Archetype> Driver<A> {
             .then(Vec::new);
         Self {
             meter: Meter::new(stepper.archetype().name()),
-            turn: Turn::new(host::is_os().then_some(host::now)),
-            gathering: Gathering::default(),
+            turn_length: 0,
             stepper,
             host,
             is_observed,
@@ -157,7 +156,6 @@ impl<A: Archetype> Driver<A> {
             on_failure: None,
             counters: Counters::default(),
             pessimistic_steps: 0,
-            deferral: Deferral::default(),
         }
     }
 
@@ -197,7 +195,6 @@ impl<A: Archetype> Driver<A> {
     /// This method is cancel safe. Each step commits atomically or not at all, so dropping the future loses nothing.
     pub async fn run(&mut self) -> Result<(), Error> {
         let mut calls = WakePermits::default();
-        self.deferral.restart(&mut self.stepper.section);
         loop {
             if A::IS_SHUFFLED {
                 self.yield_randomly().await;
@@ -221,16 +218,8 @@ impl<A: Archetype> Driver<A> {
             }
 
             match progress {
-                Progress::Committed => {
-                    self.deferral.after_commit(&mut self.stepper.section);
-                    self.maybe_yield(true).await;
-                }
+                Progress::Committed => self.maybe_yield().await,
                 Progress::Blocked => {
-                    if self.stepper.section.deferred_notify().is_pending() {
-                        // The I/O tasks may have output that needs no flush, such as a leader's new entries.
-                        handoff::yield_to_io_tasks().await;
-                        self.stepper.section.deferred_notify().write_inline();
-                    }
                     self.counters.sleeps += 1;
                     self.meter.publish();
                     let has_slept;
@@ -239,11 +228,7 @@ impl<A: Archetype> Driver<A> {
                         self.probe.interrupt(pin!(sleep)).await
                     };
                     if has_slept {
-                        if handoff::is_active() {
-                            self.gathering.wait(self.stepper.section.watch_set()).await;
-                        }
-                        self.deferral.restart(&mut self.stepper.section);
-                        self.turn.restart();
+                        self.turn_length = 0;
                     }
                 }
                 Progress::Done => return Ok(()),
@@ -252,9 +237,9 @@ impl<A: Archetype> Driver<A> {
     }
 
     /// Counts an attempt, and yields to other tasks if that ends the turn.
-    async fn maybe_yield(&mut self, has_committed: bool) {
-        let is_batched = self.stepper.section.deferred_notify().is_pending();
-        if self.turn.count_attempt(has_committed, is_batched) {
+    async fn maybe_yield(&mut self) {
+        self.turn_length += 1;
+        if self.turn_length >= TURN_ATTEMPTS || step_pool::has_ticked() {
             self.end_turn().await;
         }
     }
@@ -271,10 +256,8 @@ impl<A: Archetype> Driver<A> {
 
     async fn end_turn(&mut self) {
         self.meter.publish();
-        self.stepper.section.deferred_notify().notify();
-        handoff::return_to_tokio();
         tokio::task::yield_now().await;
-        self.turn.restart();
+        self.turn_length = 0;
     }
 
     /// Attempts one step, trying each path through the critical section until one commits.
@@ -285,7 +268,6 @@ impl<A: Archetype> Driver<A> {
     /// # Cancel safety
     /// This method is cancel safe: the step commits atomically or not at all.
     pub async fn step(&mut self) -> Result<Progress, Error> {
-        self.stepper.section.set_defers_notify(false);
         self.next_step().await.map_err(|error| *error)
     }
 
@@ -295,7 +277,6 @@ impl<A: Archetype> Driver<A> {
             flush_prints(&mut self.stepper.section).await;
         }
         if !self.stepper.begin() {
-            self.stepper.section.deferred_notify().notify();
             return Ok(Progress::Done);
         }
         if self.pessimistic_steps > 0 {
@@ -303,7 +284,7 @@ impl<A: Archetype> Driver<A> {
             self.stepper.section.lock_previous();
         }
         loop {
-            match poll_fn(|cx| self.poll_attempt(cx)).await {
+            match poll_fn(|cx| self.stepper.poll_attempt(cx)).await {
                 Outcome::Taken => {
                     self.committed();
                     if self.stepper.section.has_prints() {
@@ -317,7 +298,7 @@ impl<A: Archetype> Driver<A> {
                     if !self.stepper.section.next_path() {
                         return Ok(Progress::Blocked);
                     }
-                    self.maybe_yield(false).await;
+                    self.maybe_yield().await;
                 }
                 Outcome::Conflict => {
                     self.counters.conflicts += 1;
@@ -330,20 +311,11 @@ impl<A: Archetype> Driver<A> {
                     if let Some(inspect) = &self.on_failure {
                         inspect(&mut self.stepper.section);
                     }
-                    self.stepper.section.deferred_notify().notify();
                     self.stepper.section.abort();
                     return Err(error);
                 }
             }
         }
-    }
-
-    fn poll_attempt(&mut self, cx: &mut Context<'_>) -> Poll<Outcome> {
-        let polled = self.stepper.poll_attempt(cx);
-        if polled.is_pending() {
-            self.stepper.section.deferred_notify().notify();
-        }
-        polled
     }
 
     /// Updates the statistics after a step has committed. Also notifies the custom `Host`, such as a simulator, if
@@ -371,7 +343,6 @@ fn trace_commit(archetype: &'static str, label: &'static str) {
 /// Printing is rare. Boxing its future keeps the future of every step small.
 fn flush_prints(section: &mut Section) -> BoxFuture<'_, ()> {
     Box::pin(async move {
-        section.deferred_notify().notify();
         section.barrier().flushed().await;
         for value in section.take_prints() {
             println!("{value}");

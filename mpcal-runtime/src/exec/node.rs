@@ -27,7 +27,7 @@ use crate::exec::archetype::{Archetype, Spawn};
 use crate::exec::driver::{Counters, Driver};
 use crate::exec::probe::Activity;
 use crate::exec::stepper::Stepper;
-use crate::host::{self, handoff};
+use crate::host::{self, step_pool};
 use crate::measure;
 use crate::resource::{Mailboxes, Message};
 use crate::step_log::StepLog;
@@ -74,7 +74,10 @@ impl StopHandle {
     }
 }
 
-/// A group of archetypes that run concurrently, each in its own tokio task.
+/// A group of archetypes that run concurrently.
+///
+/// Steps run on threads of their own, so a long step delays no task of the tokio runtime. As many archetypes run at once as
+/// that runtime has workers. If the runtime's clock is paused, each archetype is an ordinary task instead.
 ///
 /// Most programs should run a [generated node](crate::deploy) instead, which opens the model's links, timers and log
 /// for them. Use `Node` if the model generates no `deployment()`, or to wire every resource yourself, as raftkv does.
@@ -222,7 +225,7 @@ impl Node {
         }));
     }
 
-    /// Starts `archetype` in a new task, and returns a handle to its final state. The handle may be dropped.
+    /// Starts `archetype`, and returns a handle to its final state. The handle may be dropped.
     ///
     /// If the node has already stopped, the archetype never runs and [`join`](Self::join) returns an error.
     ///
@@ -291,7 +294,7 @@ impl Node {
             until_opened(&logs, &stop).await;
             task.await
         };
-        let task = handoff::archetype(Box::pin(task.in_current_span()));
+        let task = step_pool::process(Box::pin(task.in_current_span()));
         self.tasks.spawn(host::task(task));
     }
 

@@ -9,6 +9,7 @@ use std::time::Duration;
 #[cfg(feature = "swim")]
 use std::time::SystemTime;
 
+use futures_util::TryFutureExt;
 use tokio::task::coop::unconstrained;
 use tokio::time::Instant;
 
@@ -86,11 +87,16 @@ pub fn sleep(duration: Duration) -> Sleep {
 
 /// Returns the instant that is `duration` from now on the node's clock.
 pub(crate) fn after(duration: Duration) -> Instant {
+    later(now(), duration)
+}
+
+/// Returns the instant that is `duration` after `start`.
+pub(crate) fn later(start: Instant, duration: Duration) -> Instant {
     // As in tokio, a deadline that overflows `Instant` becomes one 30 years from now.
     const FAR_FUTURE: Duration = Duration::from_secs(86_400 * 365 * 30);
-    let now = now();
-    now.checked_add(duration)
-        .unwrap_or_else(|| now + FAR_FUTURE)
+    start
+        .checked_add(duration)
+        .unwrap_or_else(|| start + FAR_FUTURE)
 }
 
 /// The error that [`timeout`] returns when its time limit has passed.
@@ -112,13 +118,18 @@ impl From<TimedOut> for std::io::Error {
 /// # Errors
 /// Returns [`TimedOut`] if `future` does not complete in time.
 pub async fn timeout<T>(limit: Duration, future: impl Future<Output = T>) -> Result<T, TimedOut> {
-    let deadline = after(limit);
+    timeout_at(after(limit), future).await
+}
+
+/// Awaits `future` until the node's clock reaches `deadline`.
+pub(crate) fn timeout_at<T>(
+    deadline: Instant,
+    future: impl Future<Output = T>,
+) -> impl Future<Output = Result<T, TimedOut>> {
     let deadline = with(|host| host.runtime_clock(deadline));
 
     // Unlike a `select!` with a timer, this also fires while `future` keeps using up the cooperative budget.
-    tokio::time::timeout_at(deadline, future)
-        .await
-        .map_err(|_| TimedOut)
+    tokio::time::timeout_at(deadline, future).map_err(|_| TimedOut)
 }
 
 #[cfg(test)]

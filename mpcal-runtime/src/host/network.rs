@@ -28,7 +28,7 @@ pub(crate) use self::gate::{Admission, Gate, PeerPosition};
 pub(crate) use self::members::Members;
 pub(crate) use self::pending::{HandshakeStage, PendingHandshakes};
 pub(crate) use self::warnings::Warnings;
-use super::{Boxed, with};
+use super::{Boxed, step_pool, with};
 
 /// A bidirectional asynchronous byte stream.
 pub trait Duplex: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -167,6 +167,17 @@ impl Stream {
     /// Wraps the user's end of a stream in a tunnel.
     pub(crate) fn tunneled(stream: DuplexStream) -> Self {
         Self(StreamKind::Tunneled(stream))
+    }
+
+    /// Hands a TCP stream over to the step pool, whose threads then take the steps for its messages directly.
+    pub(crate) fn into_link(self) -> io::Result<Self> {
+        let StreamKind::Tcp(stream) = self.0 else {
+            return Ok(self);
+        };
+        match step_pool::adopt(stream) {
+            Ok(socket) => socket.map(Self::new),
+            Err(stream) => Ok(Self(StreamKind::Tcp(stream))),
+        }
     }
 
     /// Returns the time limit of a handshake on this stream, given the limit for a connection of its own.

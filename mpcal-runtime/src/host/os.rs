@@ -1,14 +1,12 @@
 //! The default host, which uses the operating system's clock, threads, sockets and files.
 
-mod blocking;
 #[cfg(target_os = "linux")]
 mod deletion;
 mod files;
-pub(crate) mod handoff;
 mod open_files;
 mod resolver;
+pub(crate) mod step_pool;
 mod ticker;
-mod watchdog;
 
 use std::io;
 use std::net::SocketAddr;
@@ -21,7 +19,6 @@ use futures_executor::block_on;
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
 use tokio::time::Instant;
 
-use self::blocking::Permit;
 use self::files::FileSystem;
 pub(crate) use self::files::create_private_file;
 pub(crate) use self::open_files::file_size_limit;
@@ -60,10 +57,6 @@ impl Host for Os {
             .name(name.to_owned())
             .spawn(|| block_on(work))?;
         Ok(())
-    }
-
-    fn start_blocking(&self) -> Option<Box<dyn Send>> {
-        Some(Box::new(Permit::get()?))
     }
 
     fn disk(&self) -> Arc<dyn Disk> {

@@ -276,15 +276,19 @@ impl<I: Data> Cell for CallTable<I> {
                 barrier.flushed().await;
                 let result = result.await;
 
-                let finished = index.clone();
-                calls.update(move |calls| {
-                    calls.get(&index).filter(|(latest, _)| *latest == number)?;
-                    let mut calls = calls.clone();
-                    calls.insert(index.clone(), (number, result.clone()));
-                    Some(calls)
-                });
-                subscriptions.wake(&finished);
-                unfinished.update(|count| Some(count - 1));
+                // A step may have locked these variables.
+                let finish = async move {
+                    let finished = index.clone();
+                    calls.update(move |calls| {
+                        calls.get(&index).filter(|(latest, _)| *latest == number)?;
+                        let mut calls = calls.clone();
+                        calls.insert(index.clone(), (number, result.clone()));
+                        Some(calls)
+                    });
+                    subscriptions.wake(&finished);
+                    unfinished.update(|count| Some(count - 1));
+                };
+                host::beside_steps(finish).await;
             });
         }
     }

@@ -188,7 +188,7 @@ impl<K: Data> TableCell<K> {
         }
 
         let table = self.this.clone();
-        let task = host::spawn(async move {
+        let task = host::spawn_beside_steps(async move {
             host::sleep_until(deadline).await;
             if let Some(table) = table.upgrade() {
                 table.on_alarm();

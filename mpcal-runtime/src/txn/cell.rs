@@ -16,7 +16,7 @@ use parking_lot::{Mutex, MutexGuard};
 
 use crate::base::error::StepResult;
 use crate::txn::wait_list::{Availability, Awaits, WaitList};
-use crate::wal::{self, FlushBarrier, Wal};
+use crate::wal::{self, CellBarrier, FlushBarrier, Wal};
 
 /// A process-wide count of changes to cells, both by commits and by code outside critical sections. While the count is
 /// unchanged, a section need not recheck its earlier reads.
@@ -70,10 +70,12 @@ pub struct CellHeader {
     /// The lock that serializes changes to the cell. A committing critical section holds it while it checks that its
     /// reads are still valid and applies its writes.
     pub(crate) commit_lock: Arc<Mutex<()>>,
+    /// The [section lock](Self::section_lock) of a cell [for I/O](Self::for_io).
+    section_lock: Option<Arc<Mutex<()>>>,
     pub(crate) wait_list: WaitList,
     /// The write-ahead log positions that must be flushed before the cell's content may be sent out of the node. A
     /// crash could otherwise undo data that another node has seen.
-    pub(crate) barrier: Mutex<FlushBarrier>,
+    pub(crate) barrier: CellBarrier,
     /// The id of the critical section that has reserved the cell, or 0. No other section may commit to a reserved cell.
     /// A section reserves its cells, under their commit locks, while it waits for other nodes to decide on its commit.
     reserved_by: AtomicU64,
@@ -88,14 +90,38 @@ impl CellHeader {
     /// Creates a header with a new id and version 0.
     #[must_use]
     pub fn new() -> Arc<Self> {
+        Self::with_section_lock(None)
+    }
+
+    /// Creates the header of a queue, whose [outside changes](Self::outside_change) never wait for a step.
+    ///
+    /// Connections make those changes, and would otherwise freeze during a long step that has locked the queue. The changes
+    /// cannot starve that step, because they end once the queue is full or empty.
+    pub(crate) fn for_io() -> Arc<Self> {
+        Self::with_section_lock(Some(Arc::default()))
+    }
+
+    #[inline]
+    pub(crate) fn is_io(&self) -> bool {
+        self.section_lock.is_some()
+    }
+
+    /// Returns the lock that keeps other sections from committing to the cell. A section may hold it for a whole step.
+    #[inline]
+    pub(crate) fn section_lock(&self) -> &Arc<Mutex<()>> {
+        self.section_lock.as_ref().unwrap_or(&self.commit_lock)
+    }
+
+    fn with_section_lock(section_lock: Option<Arc<Mutex<()>>>) -> Arc<Self> {
         static NEXT: AtomicU64 = AtomicU64::new(0);
         Arc::new(Self {
             id: NEXT.fetch_add(1, Ordering::Relaxed),
             version: AtomicU64::new(0),
             applying: AtomicBool::new(false),
             commit_lock: Arc::default(),
+            section_lock,
             wait_list: WaitList::default(),
-            barrier: Mutex::new(FlushBarrier::default()),
+            barrier: CellBarrier::default(),
             reserved_by: AtomicU64::new(0),
             reservation_count: AtomicU64::new(0),
             reservation_waiters: Mutex::default(),
@@ -167,12 +193,12 @@ impl CellHeader {
     /// for changes made outside critical sections, and the caller must hold the guard from
     /// [`outside_change`](Self::outside_change).
     pub(crate) fn add_dependency(&self, wal: &Wal, position: u64) {
-        self.barrier.lock().add(wal, position);
+        self.barrier.update(|barrier| barrier.add(wal, position));
     }
 
     /// Returns the log positions that must be on disk before the cell's content may leave the node.
     pub(crate) fn barrier(&self) -> FlushBarrier {
-        self.barrier.lock().clone()
+        self.barrier.get()
     }
 
     /// Spins until no change is being applied to the cell. Returns `false` if that takes more than [`MAX_SPINS`] spins.

@@ -35,7 +35,7 @@ use crate::base::error::{Abort, StepResult, catch_panic};
 use crate::txn::cell::{Cell, CellHeader, Decision, commit_count};
 use crate::txn::wait_list::{Awaits, WatchSet};
 use crate::value::check_nesting;
-use crate::wal::{self, DeferredNotify, FlushBarrier, Wal};
+use crate::wal::{self, FlushBarrier, Wal};
 
 /// A cell and its staged changes, with the cell's type erased. Most methods forward to [`Cell`].
 trait ErasedCell: Send {
@@ -177,11 +177,6 @@ pub(crate) struct Footprint {
     intended: Vec<(Wal, wal::Entry)>,
     /// `true` if the replicas have decided to commit the critical section.
     is_decided: bool,
-    /// A pending wake-up of the log's writer thread. It is set when a commit appends a record without waking that
-    /// thread.
-    deferred_notify: DeferredNotify,
-    /// `true` if a commit sets `deferred_notify` instead of waking the writer thread.
-    pub(crate) defers_notify: bool,
 }
 
 /// The number of cells whose buffers may always stay cached for reuse by the next critical section. If the last section
@@ -329,7 +324,7 @@ impl Footprint {
         let mut all = inherited.clone();
         self.order
             .iter()
-            .for_each(|at| all.merge(&self.headers[*at].barrier.lock()));
+            .for_each(|at| self.headers[*at].barrier.merge_into(&mut all));
         all.prune();
         all
     }
@@ -554,14 +549,7 @@ impl Footprint {
 
         let applied = {
             let _applying = ApplyGuard::start(&self.headers, &self.order);
-            let deferred_notify = self.defers_notify.then_some(&mut self.deferred_notify);
-            apply(
-                &mut self.entries,
-                &self.order,
-                &mut self.intended,
-                marks,
-                deferred_notify,
-            )
+            apply(&mut self.entries, &self.order, &mut self.intended, marks)
         };
         drop(gates);
         self.release();
@@ -602,7 +590,7 @@ impl Footprint {
         if wal::in_use() {
             self.order
                 .iter()
-                .for_each(|at| barrier.merge(&self.headers[*at].barrier.lock()));
+                .for_each(|at| self.headers[*at].barrier.merge_into(barrier));
             barrier.prune();
         }
 
@@ -629,7 +617,7 @@ impl Footprint {
             .sort_unstable_by_key(|at| cores.get(*at).map(|core| core.id));
         let cores = self.previous.iter().filter_map(|at| self.headers.get(*at));
         self.held_locks
-            .extend(cores.map(|core| (core.id, Mutex::lock_arc(&core.commit_lock))));
+            .extend(cores.map(|core| (core.id, Mutex::lock_arc(core.section_lock()))));
     }
 
     /// Releases any commit locks that were taken in advance, before the critical section ran, to protect it from
@@ -639,14 +627,6 @@ impl Footprint {
         if !self.held_locks.is_empty() {
             self.held_locks.clear();
         }
-    }
-
-    /// Returns the handle through which the archetype gets its commits flushed to the write-ahead log. A commit may
-    /// append its record without waking the log's writer thread. The archetype then uses this handle to flush the
-    /// record itself, or to wake the thread.
-    #[inline]
-    pub(crate) fn deferred_notify(&mut self) -> &mut DeferredNotify {
-        &mut self.deferred_notify
     }
 
     /// Discards the staged changes, and releases the critical section's locks and reservations.

@@ -23,7 +23,7 @@ use crate::txn::ready_set::ReadySets;
 use crate::txn::stuttering::Stuttering;
 use crate::txn::wait_list::WatchSet;
 use crate::value::{Data, Value};
-use crate::wal::{DeferredNotify, FlushBarrier};
+use crate::wal::FlushBarrier;
 
 /// The transaction handle for one attempt at a critical section.
 ///
@@ -460,21 +460,6 @@ impl Section {
     pub(crate) fn abort(&mut self) {
         self.footprint.abort();
         self.discard_output();
-    }
-
-    /// Sets whether commits leave it to the caller to have their log records flushed, through
-    /// [`deferred_notify`](Self::deferred_notify).
-    #[inline]
-    pub(crate) fn set_defers_notify(&mut self, defers_notify: bool) {
-        self.footprint.defers_notify = defers_notify;
-    }
-
-    /// Returns the handle through which the archetype gets its commits flushed to the write-ahead log. A commit may
-    /// append its record without waking the log's writer thread. The archetype then uses this handle to flush the
-    /// record itself, or to wake the thread.
-    #[inline]
-    pub(crate) fn deferred_notify(&mut self) -> &mut DeferredNotify {
-        self.footprint.deferred_notify()
     }
 
     #[inline]

@@ -274,11 +274,6 @@ impl WatchSet {
         self.cells.is_empty()
     }
 
-    /// Returns a number that grows whenever one of the cells changes.
-    pub(crate) fn change_count(&self) -> u64 {
-        self.cells.iter().map(|cell| cell.core.version()).sum()
-    }
-
     /// Sleeps until one of the cells changes in a way that may unblock the archetype.
     ///
     /// Returns a flag that is `true` if the task actually yielded, and the archetype's wake-up permits. Each permit is

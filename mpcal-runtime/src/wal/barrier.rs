@@ -1,5 +1,8 @@
 //! Flush barriers, which hold output back until the records that it depends on are on disk.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use parking_lot::Mutex;
 use smallvec::SmallVec;
 
 use super::Wal;
@@ -89,5 +92,40 @@ impl std::fmt::Debug for FlushBarrier {
         f.debug_list()
             .entries(self.0.iter().map(|(_, position)| position))
             .finish()
+    }
+}
+
+/// The barrier of a cell. It is usually empty, in which case reading it takes no lock.
+#[derive(Debug, Default)]
+pub(crate) struct CellBarrier {
+    barrier: Mutex<FlushBarrier>,
+    is_used: AtomicBool,
+}
+
+impl CellBarrier {
+    /// Adds this barrier's positions to `target`.
+    #[inline]
+    pub(crate) fn merge_into(&self, target: &mut FlushBarrier) {
+        if self.is_used.load(Ordering::Acquire) {
+            target.merge(&self.barrier.lock());
+        }
+    }
+
+    /// Replaces the positions with those of `source`. The caller must hold the cell's commit lock.
+    #[inline]
+    pub(crate) fn set(&self, source: &FlushBarrier) {
+        if !source.is_empty() || self.is_used.load(Ordering::Acquire) {
+            self.update(|barrier| barrier.clone_from(source));
+        }
+    }
+
+    pub(crate) fn update(&self, change: impl FnOnce(&mut FlushBarrier)) {
+        let mut barrier = self.barrier.lock();
+        change(&mut barrier);
+        self.is_used.store(!barrier.is_empty(), Ordering::Release);
+    }
+
+    pub(crate) fn get(&self) -> FlushBarrier {
+        self.barrier.lock().clone()
     }
 }

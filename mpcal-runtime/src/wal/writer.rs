@@ -1,19 +1,16 @@
 //! Writing and flushing the log's buffer: group commit on a writer thread, with an inline fast path.
 //!
 //! The writer thread repeatedly writes and fsyncs all buffered records. Waking that thread, and being woken by it,
-//! costs more than any other part of a commit except the fsync. An archetype that is about to block therefore flushes
-//! the log inline, provided that the writer thread has not been woken, the disk is fast, and another thread can run the
-//! remaining tasks.
+//! costs more than any other part of a commit except the fsync. A thread of the step pool that has nothing else to do
+//! therefore flushes the records of its last turn inline.
 
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::Waker;
-use std::time::Duration;
 
 use futures_util::FutureExt;
-use futures_util::task::ArcWake;
 use parking_lot::MutexGuard;
 use tokio::time::Instant;
 
@@ -21,15 +18,12 @@ use super::batch;
 use super::cut::LogEnd;
 use super::files::is_shortage;
 use super::record::{self, Positions};
-use super::{CompactingStorage, Wal, WalInner, WriteBuffer};
+use super::{CompactingStorage, WalInner, WriteBuffer};
 use crate::base::error::panic_text;
 use crate::host;
 use crate::host::inspection::LogPosition;
+use crate::host::step_pool::Flush;
 use crate::measure::FlushHistogram;
-
-/// The threshold for flushing inline: a task flushes the log itself, instead of waking the writer thread, only if the
-/// previous flush took at most this long.
-const MAX_INLINE_FLUSH: Duration = Duration::from_micros(500);
 
 /// The capacity in bytes above which a write buffer is freed after use, so that a burst does not hold memory forever.
 const RETAINED_CAPACITY: usize = 4 << 20;
@@ -43,9 +37,6 @@ pub(super) struct WalWriter {
     /// The records of the batch.
     bytes: Vec<u8>,
     flushes: FlushHistogram,
-    /// `true` if the previous flush took at most [`MAX_INLINE_FLUSH`]. Only then may an archetype flush the log itself,
-    /// instead of waking the writer thread.
-    is_quick: bool,
 }
 
 impl WalWriter {
@@ -55,7 +46,6 @@ impl WalWriter {
             bodies: Vec::new(),
             bytes: Vec::new(),
             flushes: FlushHistogram::new(),
-            is_quick: false,
         }
     }
 
@@ -126,7 +116,6 @@ impl WalWriter {
         self.storage.flush()?;
         let took = host::now() - start;
         self.flushes.record(took);
-        self.is_quick = took <= MAX_INLINE_FLUSH;
 
         // Publishing the position releases output, so the watermark must cover it first.
         self.storage.record_flush(last)?;
@@ -160,6 +149,7 @@ impl WriteBuffer {
         bytes.clear();
         std::mem::swap(bytes, &mut self.bytes);
         self.is_notified = false;
+        self.is_scheduled = false;
         self.waiting.drain(..).for_each(Waker::wake);
         self.last
     }
@@ -241,26 +231,17 @@ impl WalInner {
         }
     }
 
-    /// Tries to write and flush the buffered log records on the calling thread, which saves a handoff to the writer
-    /// thread.
-    ///
-    /// This happens only if the previous flush was fast and blocking this thread delays no other task. Otherwise this
-    /// method wakes the writer thread to do the work.
-    pub(super) fn write_inline(&self) {
+    /// Writes and flushes the buffered records on the calling thread. If the log is busy or has other work due, wakes the
+    /// writer thread instead.
+    fn write_inline(&self) {
         let (mut pending, mut slot) = (self.pending.lock(), self.writer.lock());
-        if pending.bytes.is_empty() || pending.is_notified || self.is_paused() {
+        if pending.bytes.is_empty() || pending.is_notified {
             return;
         }
         // If the log is closed or has failed, the writer thread is about to drop the storage.
         let is_over = pending.closed || self.failed.load(Ordering::Acquire);
-        let can_write =
-            |writer: &&WalWriter| !is_over && writer.is_quick && !writer.storage.is_due();
-        let permit = slot
-            .as_ref()
-            .filter(can_write)
-            .filter(|_| !self.is_held())
-            .and_then(|_| host::start_blocking());
-        let Some(mut writer) = permit.as_ref().and_then(|_| slot.take()) else {
+        let is_open = !is_over && !self.is_paused() && !self.is_held();
+        let Some(mut writer) = slot.take_if(|writer| is_open && !writer.storage.is_due()) else {
             drop(slot);
             return self.notify_writer(pending);
         };
@@ -319,61 +300,18 @@ impl WalInner {
     }
 }
 
-/// Waking a log wakes its writer thread, if that has work.
-impl ArcWake for WalInner {
-    fn wake_by_ref(log: &Arc<Self>) {
-        log.notify_writer_if_needed();
+impl Flush for WalInner {
+    fn flush_here(&self) {
+        self.write_inline();
+    }
+
+    fn flush_elsewhere(&self) {
+        self.notify_writer_if_needed();
     }
 }
 
 fn panicked(panic: &(dyn std::any::Any + Send)) -> io::Error {
     io::Error::other(format!("panic: {}", panic_text(panic)))
-}
-
-/// A postponed wake-up of a log's writer thread.
-///
-/// A critical section can append its record to the log without waking the writer thread. The archetype then holds this
-/// value until it either flushes its records itself or wakes the thread. Dropping this value also wakes the thread.
-#[derive(Default)]
-pub(crate) struct DeferredNotify(Option<Wal>);
-
-impl DeferredNotify {
-    /// Postpones a wake-up for `wal`. Wakes the writer of any other log first.
-    pub(super) fn defer(&mut self, wal: &Wal) {
-        if !self.0.as_ref().is_some_and(|known| known.ptr_eq(wal)) {
-            self.notify();
-            self.0 = Some(wal.clone());
-            host::handoff::after_poll(|| futures_util::task::waker(wal.0.0.clone()));
-        }
-    }
-
-    #[inline]
-    pub(crate) fn is_pending(&self) -> bool {
-        self.0.is_some()
-    }
-
-    /// Flushes the pending records on the calling thread if possible, and otherwise wakes the writer thread. Call
-    /// this when the archetype is about to block.
-    pub(crate) fn write_inline(&mut self) {
-        if let Some(wal) = self.0.take() {
-            wal.0.write_inline();
-        }
-    }
-
-    /// Wakes the writer thread so that it flushes the pending records. Call this before the archetype yields, or waits
-    /// for an event that may depend on the flush.
-    #[inline]
-    pub(crate) fn notify(&mut self) {
-        if let Some(wal) = self.0.take() {
-            wal.0.notify_writer_if_needed();
-        }
-    }
-}
-
-impl Drop for DeferredNotify {
-    fn drop(&mut self) {
-        self.notify();
-    }
 }
 
 #[cfg(test)]

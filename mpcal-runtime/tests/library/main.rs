@@ -19,6 +19,7 @@ mod durable_cell;
 mod hand_written_types;
 mod large_values;
 mod log_format;
+mod long_steps;
 mod opacity;
 mod panics;
 mod replicated;

@@ -78,6 +78,7 @@ fn dependencies_are_confined_to_wrapper_modules() {
                 "mpcal-runtime/src/wal/batch.rs",
             ],
         ),
+        ("mio::", &["mpcal-runtime/src/host/os/step_pool/reactor.rs"]),
         ("vm_memory::", &["mpcal-runtime/src/step_log/file.rs"]),
         ("lz4_flex::", &["mpcal-check/src/trace/recording.rs"]),
         ("triomphe::", &["mpcal-values/src/persistent/"]),

@@ -292,7 +292,7 @@ impl<K: Eq + Hash + Clone + Send + 'static, Request: Data, Answer: Data>
             dispatcher: Mutex::new(None),
         });
         let weak = Arc::downgrade(&state);
-        let dispatcher = host::handoff::io_task(Box::pin(async move {
+        let dispatcher = host::step_pool::after_turns(Box::pin(async move {
             loop {
                 // Without this, a stream of responses could keep one poll from ending.
                 tokio::task::coop::consume_budget().await;

@@ -191,7 +191,7 @@ impl AnyQueue {
             counts: SenderCounts::default(),
         });
         Self {
-            core: CellHeader::new(),
+            core: CellHeader::for_io(),
             state,
             new_buffer,
             capacity: capacity.max(1),

@@ -51,7 +51,7 @@ impl Ticker {
             !period.is_zero(),
             "the period of a ticker must be greater than zero"
         );
-        let task = host::spawn(async move {
+        let task = host::spawn_beside_steps(async move {
             let mut next = host::now();
             loop {
                 // Skip missed ticks instead of catching up.

@@ -136,7 +136,10 @@ impl TimerCell {
         }
         let fired = self.fired.clone();
         let shared = self.running.clone();
-        running.task = Some((due, host::spawn(fire_when_due(fired, shared, due))));
+        running.task = Some((
+            due,
+            host::spawn_beside_steps(fire_when_due(fired, shared, due)),
+        ));
     }
 }
 

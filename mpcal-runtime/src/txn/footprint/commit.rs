@@ -12,7 +12,7 @@ use smallvec::SmallVec;
 use super::ErasedCell;
 use crate::base::error::{Error, StepResult, catch_panic};
 use crate::txn::cell::{CellHeader, Decision, count_commit};
-use crate::wal::{self, DeferredNotify, FlushBarrier, Wal};
+use crate::wal::{self, FlushBarrier, Wal};
 
 /// The guards of a critical section's commit locks, taken in ascending order of cell id.
 pub(super) type CommitLocks<'c> = SmallVec<MutexGuard<'c, ()>, 8>;
@@ -61,20 +61,23 @@ pub(super) fn take_commit_locks<'c>(
     held: &[(u64, ArcMutexGuard<RawMutex, ()>)],
 ) -> bool {
     let touched = touched.iter().map(|at| &headers[*at]);
-    let Some((last, _)) = held.last() else {
-        touched.for_each(|header| locks.push(header.commit_lock.lock()));
-        return true;
-    };
-    for header in touched.filter(|header| held.iter().all(|(id, _)| *id != header.id)) {
-        let lock = if header.id > *last {
-            Some(header.commit_lock.lock())
+    let last_held = held.last().map(|(id, _)| *id);
+    let is_needed = |header: &&Arc<CellHeader>| held.iter().all(|(id, _)| *id != header.id);
+    for header in touched.clone().filter(is_needed) {
+        let lock = if last_held.is_none_or(|last| header.id > last) {
+            Some(header.section_lock().lock())
         } else {
-            header.commit_lock.try_lock()
+            header.section_lock().try_lock()
         };
         match lock {
             Some(lock) => locks.push(lock),
             None => return false,
         }
+    }
+
+    // These come last, so that no thread holds one while it waits for a step.
+    for header in touched.filter(|header| header.is_io()) {
+        locks.push(header.commit_lock.lock());
     }
     true
 }
@@ -161,15 +164,12 @@ fn add_entry(records: &mut Records, log: Wal, entry: wal::Entry) {
 ///
 /// If the section writes a replicated variable, the log entries of its other cells were collected before the replicas
 /// voted. `intended` holds those entries, and they are not collected again.
-///
-/// If `deferred_notify` is given and the section writes only one log, the caller must wake that log's writer thread.
 #[inline]
 pub(super) fn apply(
     entries: &mut [Box<dyn ErasedCell>],
     touched: &[usize],
     intended: &mut Vec<(Wal, wal::Entry)>,
     marks: &mut FlushBarrier,
-    deferred_notify: Option<&mut DeferredNotify>,
 ) -> Result<(), Box<Error>> {
     if !wal::in_use() {
         return for_each_catching(touched, |at| entries[at].commit());
@@ -178,7 +178,7 @@ pub(super) fn apply(
     // The section may have read values from commits that are not on disk yet.
     touched
         .iter()
-        .for_each(|at| marks.merge(&entries[*at].core().barrier.lock()));
+        .for_each(|at| entries[*at].core().barrier.merge_into(marks));
 
     // Each log gets a single record, so that a crash keeps all of the changes in that log or none.
     let mut records = Records::new();
@@ -198,13 +198,8 @@ pub(super) fn apply(
     }
 
     // Append before any cell changes: whatever the cells send or publish must carry this record's position.
-    match (&records[..], deferred_notify) {
-        ([(log, entries)], Some(deferred_notify)) => {
-            marks.add(log, log.append_without_notify(entries, deferred_notify));
-        }
-        _ => records
-            .iter()
-            .for_each(|(log, entries)| marks.add(log, log.append(entries))),
+    for (log, entries) in &records {
+        marks.add(log, log.append(entries));
     }
     marks.prune();
 
@@ -217,7 +212,7 @@ pub(super) fn apply(
         // A cell that panics may have changed already, and its readers must still wait for the fsync.
         let result = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| e.commit()));
         if e.core().version() != before {
-            e.core().barrier.lock().clone_from(marks);
+            e.core().barrier.set(marks);
         }
         result.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
     })

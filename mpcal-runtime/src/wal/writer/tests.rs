@@ -7,6 +7,7 @@
 
 use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::sync::mpsc;
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::{sleep, timeout};
@@ -14,25 +15,24 @@ use tokio::time::{sleep, timeout};
 use super::*;
 use crate::by_hand::archetype;
 use crate::resource::{DurableLog, InputSender, OutputReceiver, input, output};
-use crate::wal::{AppendOnly, LogContents, Storage};
+use crate::wal::{AppendOnly, LogContents, Storage, Wal};
 use crate::{MappingMacro, Node};
 
 /// The timeout for every wait in these tests.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A fake disk with a configurable flush latency. It counts the writer thread's flushes and inline flushes separately.
+/// A fake disk that counts the writer thread's flushes and inline flushes separately.
 #[derive(Clone, Default)]
-struct LatencyDisk {
+struct CountingDisk {
     by_thread: Arc<AtomicUsize>,
     inline: Arc<AtomicUsize>,
-    latency: Arc<Mutex<Duration>>,
     /// If `true`, the next inline flush fails.
     fails: Arc<AtomicBool>,
     /// If set, the next inline flush stalls until this channel delivers, and fails if it never does.
     stall: Arc<Mutex<Option<mpsc::Receiver<()>>>>,
 }
 
-impl Storage for LatencyDisk {
+impl Storage for CountingDisk {
     fn append(&mut self, _: &[u8]) -> io::Result<()> {
         Ok(())
     }
@@ -45,10 +45,6 @@ impl Storage for LatencyDisk {
             &self.inline
         };
         count.fetch_add(1, Ordering::SeqCst);
-        let latency = *self.latency.lock();
-        if !latency.is_zero() {
-            std::thread::sleep(latency);
-        }
         if is_thread {
             return Ok(());
         }
@@ -64,7 +60,7 @@ impl Storage for LatencyDisk {
     }
 }
 
-impl LatencyDisk {
+impl CountingDisk {
     fn counts(&self) -> (usize, usize) {
         (
             self.by_thread.load(Ordering::SeqCst),
@@ -81,7 +77,7 @@ struct EchoServer {
 }
 
 impl EchoServer {
-    fn start(disk: &LatencyDisk) -> Self {
+    fn start(disk: &CountingDisk) -> Self {
         let wal = Wal::on(disk.clone());
         let mut log = DurableLog::<i64>::new(&wal, "log").expect("the name is unused");
         let (requests, mut received) = input(64);
@@ -111,16 +107,16 @@ impl EchoServer {
 
 /// Lets the archetype and the writer thread go idle before another request, and fails after `TIMEOUT` from `start`.
 ///
-/// Preemption, or another test's permit to block, can leave any flush to the writer thread. The tests therefore repeat
+/// Preemption can leave any flush to the writer thread. The tests therefore repeat
 /// their requests until enough flushes were inline, and assert no proportion.
 async fn pause(start: Instant) {
     assert!(start.elapsed() < TIMEOUT, "too few flushes were inline");
     sleep(Duration::from_millis(3)).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test]
 async fn an_idle_archetype_flushes_inline() {
-    let disk = LatencyDisk::default();
+    let disk = CountingDisk::default();
     let server = EchoServer::start(&disk);
     let start = Instant::now();
 
@@ -133,7 +129,7 @@ async fn an_idle_archetype_flushes_inline() {
 /// The second step waits for the reply of the first, which needs the first one's record on disk.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_record_does_not_wait_for_a_step_that_blocks() {
-    let wal = Wal::on(LatencyDisk::default());
+    let wal = Wal::on(CountingDisk::default());
     let mut number = crate::resource::Durable::new(&wal, "number", 0_i64).unwrap();
     let (mut answer, answers) = output(1);
     let (report, reports) = mpsc::channel();
@@ -153,61 +149,39 @@ async fn a_record_does_not_wait_for_a_step_that_blocks() {
     node.join().await.unwrap();
 }
 
+/// The disk hangs until a timer has fired and the archetype has taken another step.
 #[tokio::test]
-async fn a_single_threaded_runtime_never_flushes_inline() {
-    let disk = LatencyDisk::default();
-    let server = EchoServer::start(&disk);
-    for request in 0..100 {
-        server.round_trip(request).await;
+async fn timers_and_steps_continue_while_the_disk_hangs() {
+    let disk = CountingDisk::default();
+    let wal = Wal::on(disk.clone());
+    let mut number = crate::resource::Durable::new(&wal, "number", 0_i64).unwrap();
+    let (requests, mut received) = input(1);
+    let mut node = Node::new();
+    let stored = number.clone();
+    node.spawn(archetype(move |section| {
+        let request = received.read(section, &())?;
+        number.write(section, &(), request).map(|()| false)
+    }));
+
+    let (release, stall) = mpsc::channel();
+    *disk.stall.lock() = Some(stall);
+    let start = Instant::now();
+    while disk.counts().1 == 0 {
+        requests.send(stored.load() + 1).await;
+        pause(start).await;
     }
-    assert_eq!(disk.counts(), (100, 0));
-}
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_slow_disk_is_flushed_by_the_writer_thread() {
-    let disk = LatencyDisk::default();
-    *disk.latency.lock() = 4 * MAX_INLINE_FLUSH;
-    let server = EchoServer::start(&disk);
-    for request in 0..50 {
-        server.round_trip(request).await;
+    requests.send(-1).await;
+    while stored.load() != -1 {
+        pause(start).await;
     }
-    assert_eq!(disk.counts(), (50, 0));
-}
-
-/// Checks that timers fire during a stalled inline flush, even if the flush blocks the worker thread that was running
-/// tokio's I/O and timer driver.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn other_tasks_run_while_the_disk_stalls() {
-    let disk = LatencyDisk::default();
-    let EchoServer {
-        node: _node,
-        requests,
-        answers,
-    } = EchoServer::start(&disk);
-
-    let client = async move {
-        let start = Instant::now();
-        while disk.counts().1 < 15 {
-            let (release, stall) = mpsc::channel();
-            *disk.stall.lock() = Some(stall);
-            let timer = tokio::spawn(async move {
-                sleep(Duration::from_millis(6)).await;
-                release.send(()).expect("the disk keeps the receiver");
-            });
-
-            // The thread that drives the timers goes on to run the archetype, which leaves the timers without a driver.
-            pause(start).await;
-            requests.send(0).await;
-            assert_eq!(timeout(TIMEOUT, answers.receive()).await, Ok(0));
-            timer.await.expect("the timer task finishes");
-        }
-    };
-    tokio::spawn(client).await.expect("the client finishes");
+    release.send(()).unwrap();
+    wal.close().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_failed_inline_flush_stops_the_node() {
-    let disk = LatencyDisk::default();
+    let disk = CountingDisk::default();
     disk.fails.store(true, Ordering::SeqCst);
     let mut server = EchoServer::start(&disk);
 
@@ -232,17 +206,12 @@ async fn a_failed_inline_flush_stops_the_node() {
 /// Checks that a task does not flush inline once the log has failed or is closed, even if the storage is still open.
 ///
 /// Retrying after a failed fsync is unsafe: the retry could report success although the data is lost.
-///
-/// The permits to block are counted for the whole process, so the runtime has workers to spare for other tests' permits.
-#[tokio::test(flavor = "multi_thread", worker_threads = 8)]
+#[tokio::test]
 async fn a_log_that_has_failed_or_is_closed_is_not_flushed_inline() {
     let inline_flushes = |change: fn(&WalInner)| {
-        let disk = LatencyDisk::default();
+        let disk = CountingDisk::default();
         let inner = WalInner::new(LogContents::default(), 0, usize::MAX);
-        *inner.writer.lock() = Some(WalWriter {
-            is_quick: true,
-            ..WalWriter::new(AppendOnly(disk.clone()))
-        });
+        *inner.writer.lock() = Some(WalWriter::new(AppendOnly(disk.clone())));
         change(&inner);
         // Buffer a byte as a section would that does not notify the writer thread.
         inner.pending.lock().bytes.push(0);
@@ -259,7 +228,7 @@ async fn a_log_that_has_failed_or_is_closed_is_not_flushed_inline() {
 
 #[tokio::test]
 async fn a_large_record_does_not_keep_its_buffer() {
-    let wal = Wal::on(LatencyDisk::default());
+    let wal = Wal::on(CountingDisk::default());
     let large = crate::wal::Entry::whole(&"value".into(), &"x".repeat(2 * RETAINED_CAPACITY));
     wal.wait_flushed(wal.append(&[large])).await;
     while wal.0.writer.lock().is_none() {

@@ -109,7 +109,6 @@ impl DeadLetters {
 
         poll_fn(|cx| section.poll_pre_commit(cx)).await?;
         section.commit(LABEL)?;
-        section.deferred_notify().notify();
         tracing::warn!("set the message {id} aside in {directory}");
         Ok(())
     }

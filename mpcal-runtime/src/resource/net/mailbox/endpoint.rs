@@ -345,7 +345,7 @@ impl Endpoint {
                 let channel = listener.channel_name();
                 let reached = stage.clone();
                 let is_member = self.members.recognizes(from.ip());
-                let connection = host::handoff::io_task(Box::pin(async move {
+                let connection = host::step_pool::io_task(Box::pin(async move {
                     if let Err(error) = this
                         .serve_accepted(stream, from, channel.as_deref(), &reached)
                         .await

@@ -159,7 +159,7 @@ impl Outbox {
         let next = taken + 1 + messages.len() as u64;
         let chunked_size = limits.chunked_size(config);
         Self {
-            core: CellHeader::new(),
+            core: CellHeader::for_io(),
             queue: Mutex::new(SendQueue {
                 messages,
                 first: taken + 1,

@@ -308,7 +308,7 @@ impl Routes {
         for (address, outboxes) in nodes {
             let link = Arc::new(Link::new(Peer::new(address, outboxes)));
             endpoint.links.lock().push(link.clone());
-            let connection = host::handoff::io_task(Box::pin(endpoint.clone().connect(link)));
+            let connection = host::step_pool::io_task(Box::pin(endpoint.clone().connect(link)));
             tasks.lock().spawn(host::task(connection));
         }
     }

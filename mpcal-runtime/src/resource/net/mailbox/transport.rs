@@ -44,6 +44,7 @@ pub(super) async fn connect(
     to: &Address,
     config: &MailboxConfig,
 ) -> io::Result<Transport> {
+    let stream = stream.into_link()?;
     #[cfg(feature = "tls")]
     if let Some(tls) = &config.tls {
         let connected = tls.connect(stream, to).await;
@@ -64,6 +65,7 @@ pub(super) async fn accept(
     members: &Members,
     config: &MailboxConfig,
 ) -> io::Result<Transport> {
+    let stream = stream.into_link()?;
     #[cfg(feature = "tls")]
     if let Some(tls) = config.accepting_tls() {
         use tokio::io::AsyncReadExt;
