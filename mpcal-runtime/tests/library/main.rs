@@ -21,6 +21,7 @@ mod large_values;
 mod log_format;
 mod long_steps;
 mod opacity;
+mod overload;
 mod panics;
 mod replicated;
 mod resources;

@@ -86,7 +86,7 @@ async fn a_client_gets_the_answer_to_its_own_request() {
 }
 
 /// A late answer goes to its own request, or to a retry of it, and never to a different request with the same key.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_late_answer_never_matches_a_new_request() {
     let (requests, mut inside) = input::<(i64, i64)>(4);
     let (mut outside, answers) = output::<(i64, i64)>(4);
@@ -94,9 +94,9 @@ async fn a_late_answer_never_matches_a_new_request() {
     let mut node = Node::new();
     let mut is_open = gate.clone();
     node.spawn(archetype(move |section| {
+        let (key, number) = inside.read(section, &())?;
         let open = is_open.read(section, &())?;
         section.wait_for(open)?;
-        let (key, number) = inside.read(section, &())?;
         outside.write(section, &(), (key, 2 * number))?;
         Ok(false)
     }));

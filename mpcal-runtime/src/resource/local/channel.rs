@@ -109,7 +109,7 @@ impl SizeLimit {
 /// The sender that a generated node provides refuses a value above its parameter's `max_message`, if set, and logs that.
 /// Use [`checked`](Self::checked) to get an error instead.
 pub struct InputSender<T: Data> {
-    queue: Queue<T>,
+    pub(super) queue: Queue<T>,
     pub(crate) limit: SizeLimit,
 }
 

@@ -7,12 +7,15 @@
 //! Guarantees:
 //!
 //! - A response goes to the caller that waits for its key, once the state that the response depends on is durable.
-//! - A call that times out is *abandoned*. Its request may still be executed, and the late response is dropped.
+//! - A call that times out is *abandoned*. Its request is withdrawn if no step has read it. Otherwise it may still
+//!   be executed, and the late response is dropped.
 //! - Until the late response arrives, the key may be reused only to retry the identical request. No caller therefore
 //!   receives the response to a different request. The client remembers the keys of the last 65,536 abandoned calls.
 //! - A retry returns the next response with its key, even if that response answers an earlier submission of the
 //!   request.
-//! - Time spent waiting for space in a full input channel counts towards the timeout.
+//! - Time spent waiting for space in a full input channel, or for [admission], counts towards the timeout.
+
+mod admission;
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
@@ -24,8 +27,11 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio::task::AbortHandle;
+use tokio::time::Instant;
 
+use self::admission::{Admission, Admitted, Held, Rank};
 use super::channel::{InputSender, OutputReceiver};
+use super::queue::{AnyQueue, Ticket};
 use crate::host;
 use crate::value::Data;
 
@@ -145,6 +151,7 @@ struct PendingCalls<K, Request, Answer> {
     /// `true` if the user's function that extracts the key from a response has panicked. The client can then no longer
     /// match responses to requests.
     broken: bool,
+    admission: Admission,
 }
 
 /// An unanswered request, and the caller that waits for its response.
@@ -156,6 +163,18 @@ struct PendingKey<Request, Answer> {
     /// The id of the call that is waiting for the response, and the channel on which to send it the response. `None` if
     /// no call is waiting, for example after a timeout.
     caller: Option<(u64, oneshot::Sender<Answer>)>,
+    /// The start of the latest call.
+    started: Instant,
+    /// The time for which the latest abandoned call has waited.
+    patience: Duration,
+    admitted: Option<Admitted>,
+}
+
+/// A call that has been registered.
+struct Registration<Answer> {
+    rank: Rank,
+    response: oneshot::Receiver<Answer>,
+    admission: Result<Admitted, Held>,
 }
 
 /// The call that a response answers.
@@ -166,36 +185,48 @@ enum Recipient<Answer> {
 }
 
 impl<K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> PendingCalls<K, Request, Answer> {
-    /// Registers a call, and returns the call's id and the receiver for its response.
+    /// Registers a call that lasts from `started` to `deadline`.
     fn register(
         &mut self,
         key: &K,
         request: &Request,
-    ) -> Result<(u64, oneshot::Receiver<Answer>), AnswerError> {
+        started: Instant,
+        deadline: Instant,
+    ) -> Result<Registration<Answer>, AnswerError> {
         if self.broken {
             return Err(AnswerError::KeyPanicked);
         }
-        let (sender, receiver) = oneshot::channel();
-        self.calls += 1;
-        let caller = Some((self.calls, sender));
-        match self.pending.entry(key.clone()) {
-            Entry::Vacant(vacant) => {
-                vacant.insert(PendingKey {
-                    request: request.clone(),
-                    unanswered: 1,
-                    caller,
-                });
-            }
-            Entry::Occupied(mut pending) => {
-                let pending = pending.get_mut();
+        let pending = match self.pending.entry(key.clone()) {
+            Entry::Vacant(vacant) => vacant.insert(PendingKey {
+                request: request.clone(),
+                unanswered: 0,
+                caller: None,
+                started,
+                patience: Duration::ZERO,
+                admitted: None,
+            }),
+            Entry::Occupied(pending) => {
+                let pending = pending.into_mut();
                 if pending.caller.is_some() || pending.request != *request {
                     return Err(AnswerError::KeyInUse);
                 }
-                pending.unanswered += 1;
-                pending.caller = caller;
+                pending
             }
-        }
-        Ok((self.calls, receiver))
+        };
+
+        self.calls += 1;
+        let rank = (deadline, self.calls);
+        let admission = self.admission.admit(rank, started);
+        let (sender, response) = oneshot::channel();
+        pending.unanswered += 1;
+        pending.caller = Some((self.calls, sender));
+        pending.started = started;
+        pending.admitted = admission.as_ref().ok().copied();
+        Ok(Registration {
+            rank,
+            response,
+            admission,
+        })
     }
 
     /// Counts one request with the correlation key `key` as answered, and returns the recipient of the response.
@@ -206,6 +237,12 @@ impl<K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> PendingCalls<K, R
 
         let pending = entry.get_mut();
         let caller = pending.caller.take();
+        match (pending.admitted, &caller) {
+            (Some(call), Some(_)) => self.admission.on_response(call, pending.started),
+            (Some(call), None) => self.admission.on_late_response(call, pending.patience),
+            (None, _) => {}
+        }
+
         pending.unanswered -= 1;
         if pending.unanswered == 0 {
             entry.remove();
@@ -218,7 +255,7 @@ impl<K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> PendingCalls<K, R
     /// Cleans up after a caller has stopped waiting for its response, for example after a timeout. `call` is the id of
     /// that call, and `key` is its correlation key.
     ///
-    /// `submitted` is `true` if the call's request was already sent to the archetype. A response is then still
+    /// `submitted` is `true` if the call's request has been sent and not withdrawn. A response is then still
     /// expected, so the key stays in use.
     fn cancel(&mut self, key: &K, call: u64, submitted: bool) {
         let Some(pending) = self.pending.get_mut(key) else {
@@ -232,6 +269,11 @@ impl<K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> PendingCalls<K, R
             return;
         }
         pending.caller = None;
+        pending.patience = host::now() - pending.started;
+        if let Some(call) = pending.admitted.take_if(|_| !submitted) {
+            self.admission.on_end(call);
+        }
+
         pending.unanswered -= u64::from(!submitted);
         if pending.unanswered == 0 {
             self.pending.remove(key);
@@ -286,6 +328,7 @@ impl<K: Eq + Hash + Clone + Send + 'static, Request: Data, Answer: Data>
             abandoned: VecDeque::new(),
             calls: 0,
             broken: false,
+            admission: Admission::default(),
         };
         let state = Arc::new(ClientState {
             keys: Mutex::new(keys),
@@ -324,7 +367,7 @@ impl<K: Eq + Hash + Clone + Send + 'static, Request: Data, Answer: Data>
     /// Returns an [`AnswerError`] if the call times out, the key is in use, or the key function has panicked.
     ///
     /// # Cancel safety
-    /// Dropping the future abandons the call. Either the request was not submitted, or it is executed and its response
+    /// Dropping the future abandons the call. Either the request is never executed, or it is executed and its response
     /// is dropped. Until that response arrives, only an identical request may reuse the key.
     pub async fn call(
         &self,
@@ -336,19 +379,27 @@ impl<K: Eq + Hash + Clone + Send + 'static, Request: Data, Answer: Data>
             return Err(AnswerError::KeyInUse);
         }
 
-        let (call, receiver) = self.state.keys.lock().register(&key, &request)?;
+        let started = host::now();
+        let deadline = host::later(started, limit);
+        let keys = &self.state.keys;
+        let call = keys.lock().register(&key, &request, started, deadline)?;
+        let queue = &self.requests.queue.erased;
         let mut guard = CallGuard {
             state: &self.state,
+            queue,
             key: Some(key),
-            call,
-            submitted: false,
+            rank: call.rank,
+            ticket: None,
         };
+
         let exchange = async {
-            self.requests.send(request).await;
-            guard.submitted = true;
-            receiver.await
+            if let Err(held) = call.admission {
+                Box::pin(guard.wait_for_admission(held)).await;
+            }
+            guard.ticket = Some(queue.push_withdrawable(&mut Some(request)).await);
+            call.response.await
         };
-        match host::timeout(limit, exchange).await {
+        match host::timeout_at(deadline, exchange).await {
             Ok(Ok(answer)) => {
                 guard.key = None;
                 Ok(answer)
@@ -363,21 +414,42 @@ impl<K: Eq + Hash + Clone + Send + 'static, Request: Data, Answer: Data>
 /// `PendingCalls` that the caller has stopped waiting.
 struct CallGuard<'w, K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> {
     state: &'w ClientState<K, Request, Answer>,
+    queue: &'w AnyQueue,
     /// The key, until the call is answered.
     key: Option<K>,
-    call: u64,
-    submitted: bool,
+    rank: Rank,
+    /// The request's place in `queue`, once it has been submitted.
+    ticket: Option<Ticket>,
+}
+
+impl<K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> CallGuard<'_, K, Request, Answer> {
+    async fn wait_for_admission(&mut self, mut held: Held) {
+        let admitted = loop {
+            match host::timeout(held.interval, &mut held.admission).await {
+                Ok(admitted) => break admitted.ok(),
+                Err(_) => self.state.keys.lock().admission.check_silence(),
+            }
+        };
+
+        let mut keys = self.state.keys.lock();
+        if let Some(pending) = self.key.as_ref().and_then(|key| keys.pending.get_mut(key)) {
+            pending.admitted = admitted;
+        }
+    }
 }
 
 impl<K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> Drop
     for CallGuard<'_, K, Request, Answer>
 {
     fn drop(&mut self) {
-        if let Some(key) = &self.key {
-            self.state
-                .keys
-                .lock()
-                .cancel(key, self.call, self.submitted);
-        }
+        let Some(key) = &self.key else { return };
+        let is_submitted = self
+            .ticket
+            .is_some_and(|ticket| !self.queue.withdraw(ticket));
+
+        let (_, call) = self.rank;
+        let mut keys = self.state.keys.lock();
+        keys.admission.cancel(self.rank);
+        keys.cancel(key, call, is_submitted);
     }
 }

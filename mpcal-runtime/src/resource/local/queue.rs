@@ -11,6 +11,7 @@ mod durable;
 mod selective;
 mod senders;
 mod typed;
+mod withdrawal;
 
 use std::any::Any;
 use std::collections::VecDeque;
@@ -23,6 +24,7 @@ use self::buffer::{Buffer, StagedMessages};
 pub(in crate::resource) use self::buffer::{NewBuffer, message_in, new_buffer};
 use self::senders::SenderCounts;
 pub(in crate::resource) use self::typed::Queue;
+pub(in crate::resource) use self::withdrawal::Ticket;
 use super::waiters::Waiters;
 use crate::base::error::{Abort, StepResult};
 use crate::measure::Gauge;
@@ -55,6 +57,8 @@ pub(in crate::resource) struct AnyQueue {
     capacity: usize,
     /// The tasks outside critical sections that wait for a message or for space.
     waiters: Waiters,
+    /// The lock for which all but one of the senders of withdrawable messages wait while the queue is full.
+    turnstile: tokio::sync::Mutex<()>,
     /// The gauge that reports the number of queued messages.
     length: Gauge,
     /// The queue's storage in the write-ahead log, or `None` if the queue is not durable.
@@ -76,13 +80,16 @@ struct QueueState {
     /// For each local sender, the last sequence number that was assigned. Only a durable queue maintains them.
     delivered: persistence::Watermarks,
     counts: SenderCounts,
+    /// The value that `taken` has once all the messages that sections have read are consumed.
+    read_until: u64,
+    last_ticket: u64,
 }
 
 /// The metadata of a queued message.
 struct QueueEntry {
     /// The id of the sender. A selective receive keeps the order of the messages that have the same id.
     sender: u64,
-    /// The sender's sequence number for the message, which identifies it in the step log, or 0 if it has none.
+    /// The sender's sequence number for the message, which identifies it in the step log, or its [`Ticket`], or 0.
     number: u64,
     /// The serialized message, for the write-ahead log. Only a durable queue needs it, and only for a message from a
     /// local sender. It is empty otherwise.
@@ -189,6 +196,8 @@ impl AnyQueue {
             last: persistence::Watermarks::new(),
             delivered: persistence::Watermarks::new(),
             counts: SenderCounts::default(),
+            read_until: 0,
+            last_ticket: 0,
         });
         Self {
             core: CellHeader::for_io(),
@@ -196,6 +205,7 @@ impl AnyQueue {
             new_buffer,
             capacity: capacity.max(1),
             waiters: Waiters::default(),
+            turnstile: tokio::sync::Mutex::new(()),
             length,
             store: None,
         }
@@ -275,8 +285,10 @@ impl AnyQueue {
     /// Receives the next message for a section that has received none selectively. Returns `true` if another sender may
     /// have a message behind it.
     fn receive_first(&self, staged: &mut QueueStaging, slot: &mut dyn Any) -> StepResult<bool> {
-        let state = self.state.lock();
+        let mut state = self.state.lock();
         staged.seen_taken.get_or_insert(state.taken);
+        let read_count = state.messages.len().min(staged.taken + 1);
+        state.read_until = state.read_until.max(state.taken + read_count as u64);
         if let Some(message) = state.messages.get(staged.taken) {
             state.contents.copy(staged.taken, slot);
             staged.taken += 1;

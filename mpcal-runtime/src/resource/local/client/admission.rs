@@ -1,0 +1,158 @@
+//! Admission control, which keeps a client's useful throughput near its peak under overload.
+//!
+//! A request that a process has read cannot be recalled from the model's links. If those queues hold more work than fits
+//! into a timeout, every response is *late*: it arrives after its caller has given up. The client then limits its requests
+//! in flight to a *window*, and holds further calls back. It admits the call with the latest deadline first, because the
+//! others would probably expire on the way.
+//!
+//! A limit could harm a healthy service, so there is none until a whole series of responses has been late. A model may
+//! also wait for a held request before it answers any other, as a lock waits for its release. The limit therefore ends when
+//! the responses stop.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use tokio::sync::oneshot;
+use tokio::time::Instant;
+
+use crate::host;
+
+/// The number of consecutive late responses that shows an overload, unless the window is smaller.
+const LATE_SERIES: usize = 16;
+
+/// A call's position in the order of admission.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Admitted(u64);
+
+/// The deadline and the id of a held call.
+pub(super) type Rank = (Instant, u64);
+
+/// The admission state of one client.
+#[derive(Default)]
+pub(super) struct Admission {
+    last_admitted: u64,
+    /// The latest call that was answered or withdrawn. Earlier ones do not count as in flight, because a request that
+    /// another has overtaken is lost, or waits for something other than its turn.
+    last_ended: u64,
+    late_count: usize,
+    /// The times of the recent responses among the late ones.
+    late_times: VecDeque<Instant>,
+    window: Option<Window>,
+    held: BTreeMap<Rank, oneshot::Sender<Admitted>>,
+}
+
+struct Window {
+    size: f64,
+    /// The latency that the window aims at: half the time after which callers give up.
+    target: Duration,
+    answered_at: Instant,
+    /// The last time at which a call was held back.
+    needed_at: Instant,
+}
+
+/// A call that waits for its admission.
+pub(super) struct Held {
+    pub(super) admission: oneshot::Receiver<Admitted>,
+    /// The interval at which the call must [check for silence](Admission::check_silence).
+    pub(super) interval: Duration,
+}
+
+impl Admission {
+    /// Admits a call that begins at `now`, or holds it back.
+    pub(super) fn admit(&mut self, rank: Rank, now: Instant) -> Result<Admitted, Held> {
+        let is_unneeded = |window: &mut Window| now > window.needed_at + 2 * window.target;
+        if self.held.is_empty() {
+            self.window.take_if(is_unneeded);
+        }
+
+        let has_room = self.has_room();
+        let Some(window) = self.window.as_mut().filter(|_| !has_room) else {
+            self.last_admitted += 1;
+            return Ok(Admitted(self.last_admitted));
+        };
+
+        window.needed_at = now;
+        let (sender, admission) = oneshot::channel();
+        self.held.insert(rank, sender);
+        Err(Held {
+            admission,
+            interval: window.target,
+        })
+    }
+
+    /// Records a response that has reached its caller, whose call began at `started`.
+    pub(super) fn on_response(&mut self, call: Admitted, started: Instant) {
+        self.late_count = 0;
+        self.late_times.clear();
+
+        // The window grows by half in each round trip while that is safe. It then still grows slowly, because a parallel
+        // service may take longer than the target without any queue.
+        if let Some(window) = &mut self.window {
+            window.answered_at = host::now();
+            let is_quick = window.answered_at - started <= window.target;
+            window.size += if is_quick { 0.5 } else { 1.0 / 32.0 };
+        }
+        self.on_end(call);
+    }
+
+    /// Records a response whose caller has given up after waiting for `patience`.
+    pub(super) fn on_late_response(&mut self, call: Admitted, patience: Duration) {
+        let now = host::now();
+        let target = patience / 2;
+        self.late_count += 1;
+        self.late_times.push_back(now);
+        while self
+            .late_times
+            .pop_front_if(|at| now - *at > target)
+            .is_some()
+        {}
+
+        let size = self.window.as_ref().map(|window| window.size as usize);
+        if self.late_count >= size.unwrap_or(LATE_SERIES).min(LATE_SERIES) {
+            // By Little's law, this many requests are answered within the target.
+            self.window = Some(Window {
+                size: self.late_times.len() as f64,
+                target,
+                answered_at: now,
+                needed_at: now,
+            });
+        } else if let Some(window) = &mut self.window {
+            window.answered_at = now;
+        }
+        self.on_end(call);
+    }
+
+    /// Records that an admitted call is no longer in flight.
+    pub(super) fn on_end(&mut self, call: Admitted) {
+        self.last_ended = self.last_ended.max(call.0);
+        self.admit_held();
+    }
+
+    /// Forgets a held call.
+    pub(super) fn cancel(&mut self, rank: Rank) {
+        self.held.remove(&rank);
+    }
+
+    /// Ends the limit if there has been no response for some time.
+    pub(super) fn check_silence(&mut self) {
+        self.window
+            .take_if(|window| host::now() >= window.answered_at + window.target);
+        self.admit_held();
+    }
+
+    fn has_room(&self) -> bool {
+        let in_flight = self.last_admitted - self.last_ended;
+        let window = self.window.as_ref();
+        window.is_none_or(|window| in_flight < window.size as u64)
+    }
+
+    fn admit_held(&mut self) {
+        while self.has_room()
+            && let Some((_, call)) = self.held.pop_last()
+        {
+            if call.send(Admitted(self.last_admitted + 1)).is_ok() {
+                self.last_admitted += 1;
+            }
+        }
+    }
+}
