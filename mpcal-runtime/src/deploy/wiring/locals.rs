@@ -1,7 +1,10 @@
 //! Archetypes with some durable local variables.
 //!
-//! Each such variable is a [`Durable`], which a step loads before it runs and stores if it changed the variable. The
-//! log therefore holds deltas, and nothing of the label or the other locals.
+//! Each such variable is a [`Durable`], which a step writes if it has changed the variable. The log therefore holds
+//! deltas, and nothing of the label or the other locals.
+//!
+//! Reading one needs no transaction. The archetype is its only writer, so its own copy is current, and its output already
+//! waits for the records of its earlier steps.
 
 use super::{ProcessWiring, Variable};
 use crate::base::error::StepResult;
@@ -17,11 +20,13 @@ use crate::value::{Data, Schema, Value};
 pub struct DurableLocals<A: Archetype> {
     archetype: A,
     locals: Vec<Box<dyn Local<A::State>>>,
+    /// `true` once a step has committed, from which time the state has the stored values.
+    is_loaded: bool,
 }
 
 /// A durable local variable in a state of the type `S`.
 trait Local<S>: Send {
-    fn load(&mut self, state: &mut S, section: &mut Section) -> StepResult<()>;
+    fn load(&mut self, state: &mut S);
 
     fn store(&mut self, state: &mut S, section: &mut Section) -> StepResult<()>;
 
@@ -36,19 +41,21 @@ struct Field<S, T: Data> {
 }
 
 impl<S, T: Data> Local<S> for Field<S, T> {
-    fn load(&mut self, state: &mut S, section: &mut Section) -> StepResult<()> {
-        // Sharing memory with the stored copy makes the next delta cheap.
-        *(self.of)(state) = self.stored.read(section, &())?;
-        Ok(())
+    fn load(&mut self, state: &mut S) {
+        *(self.of)(state) = self.stored.load();
     }
 
     fn store(&mut self, state: &mut S, section: &mut Section) -> StepResult<()> {
         let value = (self.of)(state);
-        self.is_changed = *value != self.stored.read(section, &())?;
-        if !self.is_changed {
-            return Ok(());
+        let stored = self.stored.load();
+        self.is_changed = *value != stored;
+        if self.is_changed {
+            return self.stored.write(section, &(), value.clone());
         }
-        self.stored.write(section, &(), value.clone())
+
+        // Sharing memory with the stored copy makes the next comparison cheap.
+        *value = stored;
+        Ok(())
     }
 
     fn after_commit(&mut self, state: &mut S) {
@@ -64,6 +71,7 @@ impl<A: Archetype> DurableLocals<A> {
         Self {
             archetype,
             locals: Vec::new(),
+            is_loaded: false,
         }
     }
 
@@ -134,6 +142,7 @@ impl<A: Archetype> Archetype for DurableLocals<A> {
     }
 
     fn after_commit(&mut self) {
+        self.is_loaded = true;
         self.archetype.after_commit();
         for local in &mut self.locals {
             local.after_commit(self.archetype.state_mut());
@@ -174,9 +183,12 @@ impl<A: Archetype> Archetype for DurableLocals<A> {
     }
 
     fn step(&mut self, section: &mut Section) -> StepResult<()> {
-        self.locals
-            .iter_mut()
-            .try_for_each(|local| local.load(self.archetype.state_mut(), section))?;
+        if !self.is_loaded {
+            for local in &mut self.locals {
+                local.load(self.archetype.state_mut());
+            }
+        }
+
         self.archetype.step(section)?;
         self.locals
             .iter_mut()
