@@ -109,8 +109,7 @@ impl Applier {
         }
     }
 
-    /// Applies a batch on a blocking thread. Any batch may be slow, and a blocked worker would hold up the tasks that
-    /// have just woken or yielded on it, such as a Raft server, because no other worker can steal those.
+    /// Applies a batch on a thread that may block, because any batch may be slow.
     async fn apply(&self, machine: Machine, recovered: EntryId) -> Result<()> {
         self.with_core(move |core| {
             let Machine { index, batch, .. } = machine;

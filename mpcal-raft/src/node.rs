@@ -99,7 +99,9 @@ impl Node {
 
             tasks.spawn(host::task(transport.clone().store_replaceable(replaceable)));
             tasks.spawn(host::task(transport.clone().answer_inquiries()));
-            tasks.spawn(host::task(transport.clone().demultiplex()));
+            tasks.spawn(host::task(host::beside_steps(
+                transport.clone().demultiplex(),
+            )));
             tasks.spawn(host::task(transport.clone().prune()));
             tasks.spawn(host::task(transport.clone().keep_alive()));
             tasks.spawn(host::task(transfer::serve(transport.clone())));
@@ -196,7 +198,7 @@ impl Node {
 
         let applied = group.last_applied().await?;
         let server = running.start_server(&group, founders, applied)?;
-        running.spawn(&group, applier.run(server.updates, applied));
+        running.spawn_beside_steps(&group, applier.run(server.updates, applied));
         running.spawn(&group, watch_log(running.wal.clone()));
 
         Ok(Replica {
@@ -234,6 +236,7 @@ impl Node {
         }
         for started in running.groups.values_mut() {
             started.tasks.shutdown().await;
+            started.group.pool.close().await;
         }
         running.tasks.shutdown().await;
         if let Some(transport) = running.transport {
@@ -297,6 +300,21 @@ impl RunningNode {
             return Err(group.copy_refusal(transport.address.as_str()));
         }
         Ok(())
+    }
+
+    /// Runs a task like [`spawn`](Self::spawn), on the threads that take the server's steps.
+    fn spawn_beside_steps(
+        &mut self,
+        group: &Arc<Group>,
+        task: impl Future<Output = Result<()>> + Send + 'static,
+    ) {
+        // A cancellation does not wait for a long step. Closing the group's pool does, so no step commits after that.
+        let own = group.clone();
+        let task = async move {
+            let _permit = own.pool.enter().await?;
+            own.while_running(task).await
+        };
+        self.spawn(group, host::beside_steps(task));
     }
 
     /// Runs `task` until the group stops. An error or a panic of the task stops the group.

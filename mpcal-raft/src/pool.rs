@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpcal_runtime::host;
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinHandle;
 
 use crate::error::{Error, Result};
@@ -17,6 +17,7 @@ use crate::error::{Error, Result};
 const MAX_FILE_JOBS: usize = 4;
 /// The limit on long jobs, each of which may hold a second copy of a state.
 const MAX_LONG_JOBS: usize = 2;
+const MAX_INLINE_CALLS: usize = 4;
 const MAX_QUICK_CALLS: usize = 4;
 /// The time after which a call no longer counts towards [`MAX_QUICK_CALLS`].
 const SLOW_CALL_TIME: Duration = Duration::from_millis(20);
@@ -29,6 +30,7 @@ const SCOPE_PERMITS: u32 = 1 << 24;
 pub(crate) struct BlockingPool {
     file_jobs: Arc<Semaphore>,
     long_jobs: Arc<Semaphore>,
+    inline_calls: Arc<Semaphore>,
     quick_calls: Arc<Semaphore>,
     /// The permits for files that stay open between jobs.
     pub(crate) descriptors: Arc<Semaphore>,
@@ -41,6 +43,7 @@ impl BlockingPool {
         let limits = Self {
             file_jobs: Arc::new(Semaphore::new(MAX_FILE_JOBS)),
             long_jobs: Arc::new(Semaphore::new(MAX_LONG_JOBS)),
+            inline_calls: Arc::new(Semaphore::new(MAX_INLINE_CALLS)),
             quick_calls: Arc::new(Semaphore::new(MAX_QUICK_CALLS)),
             descriptors: Arc::new(Semaphore::new(MAX_OPEN_FILES)),
             scopes: Vec::new(),
@@ -63,6 +66,13 @@ impl BlockingPool {
         scope.close();
     }
 
+    /// Returns a permit for which [`close`](Self::close) waits.
+    pub(crate) async fn enter(&self) -> Result<OwnedSemaphorePermit> {
+        let scope = self.scopes.last().expect("a pool has a scope");
+        let permit = scope.clone().acquire_owned().await;
+        permit.map_err(|_| Error::ShutDown)
+    }
+
     /// Runs a short file operation.
     pub(crate) async fn run<T: Send + 'static>(
         &self,
@@ -79,7 +89,8 @@ impl BlockingPool {
         self.run_within(&self.long_jobs, job).await
     }
 
-    /// Runs a call of the user's state machine. Quick calls share a few threads, and a slow one keeps its thread.
+    /// Runs a call of the user's state machine. A few may run on the step pool, which saves two switches of threads. Further
+    /// ones run elsewhere, so that slow calls leave the pool's threads to the Raft servers.
     pub(crate) async fn run_call<T: Send + 'static>(
         &self,
         call: impl FnOnce() -> Result<T> + Send + 'static,
@@ -88,17 +99,19 @@ impl BlockingPool {
             return call();
         }
 
-        let permit = self.quick_calls.acquire().await;
-        let is_alone = self.quick_calls.available_permits() == MAX_QUICK_CALLS - 1;
-        let mut running = self.spawn(Box::new(call)).await?;
-
-        // Setting a timer wakes another worker. One call can do without, because it leaves the other permits.
-        if !is_alone {
-            if let Ok(result) = host::timeout(SLOW_CALL_TIME, &mut running).await {
-                return result.map_err(Error::failed)?;
-            }
-            drop(permit);
+        if host::is_beside_steps()
+            && let Ok(_permit) = self.inline_calls.try_acquire()
+        {
+            let _scopes = self.enter_scopes().await?;
+            return call();
         }
+
+        let permit = self.quick_calls.acquire().await;
+        let mut running = self.spawn(Box::new(call)).await?;
+        if let Ok(result) = host::timeout(SLOW_CALL_TIME, &mut running).await {
+            return result.map_err(Error::failed)?;
+        }
+        drop(permit);
         running.await.map_err(Error::failed)?
     }
 
@@ -123,15 +136,20 @@ impl BlockingPool {
         &self,
         job: Box<dyn FnOnce() -> T + Send>,
     ) -> Result<JoinHandle<T>> {
+        let permits = self.enter_scopes().await?;
+        Ok(tokio::task::spawn_blocking(move || {
+            let _permits = permits;
+            job()
+        }))
+    }
+
+    /// Returns the permits that a running job holds. Fails if a scope is closed.
+    async fn enter_scopes(&self) -> Result<Vec<OwnedSemaphorePermit>> {
         let mut permits = Vec::new();
         for scope in &self.scopes {
             let permit = scope.clone().acquire_owned().await;
             permits.push(permit.map_err(|_| Error::ShutDown)?);
         }
-
-        Ok(tokio::task::spawn_blocking(move || {
-            let _permits = permits;
-            job()
-        }))
+        Ok(permits)
     }
 }

@@ -83,7 +83,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// Builds a tokio runtime that uses half of the cores, leaving the rest to the write-ahead log and the network.
+/// Builds a tokio runtime that uses half of the cores, leaving the rest to the server's steps and its log.
 fn runtime() -> io::Result<Runtime> {
     match thread::available_parallelism().map_or(1, |all| all.get().div_ceil(2)) {
         // The current-thread scheduler runs tasks in wake-up order, so a connection writes many replies in one batch.

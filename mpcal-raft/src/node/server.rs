@@ -167,7 +167,7 @@ impl RunningNode {
             .insert(group.name.clone(), Arc::downgrade(group));
 
         self.connect(group, inbox, timer.clone(), orders.clone(), founding);
-        self.spawn(
+        self.spawn_beside_steps(
             group,
             async move { driver.run().await.map_err(Error::failed) },
         );
@@ -175,7 +175,7 @@ impl RunningNode {
         self.spawn(group, key_expiry::run(group.clone()));
         self.spawn(group, explain_halt(group.clone(), fates));
         self.spawn(group, report_leaders(group.clone()));
-        self.spawn(group, async move {
+        self.spawn_beside_steps(group, async move {
             tokio::join!(timer.tick(beat), linger);
             Ok(())
         });

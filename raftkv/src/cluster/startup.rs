@@ -211,8 +211,9 @@ impl Startup<'_> {
         let inbox = Inbox::new(&link, port, context);
 
         let (beats, linger) = heartbeat::start(beat.clone(), beats);
-        self.tasks.spawn(self.timer.clone().tick(beat.clone()));
-        self.tasks.spawn(linger);
+        let ticks = self.timer.clone().tick(beat.clone());
+        self.tasks.spawn(host::beside_steps(ticks));
+        self.tasks.spawn(host::beside_steps(linger));
         self.tasks.spawn(confirm_changes);
         self.tasks.spawn(screening);
         Ok(PeerSide {

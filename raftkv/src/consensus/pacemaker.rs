@@ -2,8 +2,7 @@
 //!
 //! One long step or request, such as the deletion of many keys, keeps a server from sending heartbeats or responses.
 //! This thread then sends pulses on a link of its own, which postpone the peers' timeouts. A server that is dead,
-//! stopped or unreachable sends none. Handing every step to another thread would have the same effect, but would slow
-//! down all requests.
+//! stopped or unreachable sends none.
 
 use std::future::Future;
 
