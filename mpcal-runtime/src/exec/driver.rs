@@ -306,6 +306,13 @@ impl<A: Archetype> Driver<A> {
                         .count(self.stepper.label(), CounterKind::Conflicts);
                     self.pessimistic_steps = PESSIMISTIC_STEPS;
                     self.stepper.section.retry_path_locked();
+
+                    // Arrivals can invalidate a step that reads the length of a queue again and again.
+                    if step_pool::has_ticked() {
+                        self.stepper.section.release();
+                        self.end_turn().await;
+                        self.stepper.section.lock_previous();
+                    }
                 }
                 Outcome::Failed(error) => {
                     if let Some(inspect) = &self.on_failure {

@@ -303,7 +303,7 @@ impl<C: Crdt> Replica<C> {
             cell.notify.clone(),
         );
         let weak = Arc::downgrade(&cell);
-        *cell.task.lock() = Some(host::spawn(async move {
+        *cell.task.lock() = Some(host::spawn_beside_steps(async move {
             let ended = AssertUnwindSafe(gossip).catch_unwind().await;
             if let (Err(panic), Some(cell)) = (ended, weak.upgrade()) {
                 cell.fail(&*panic);

@@ -369,7 +369,7 @@ impl<K: Data> ReplicatedSet<K> {
             .peers(peers)
             .open()?;
         let timers = DriverTimers::new(config.retry, config.heartbeat);
-        let task = host::spawn(driver::run(
+        let task = host::spawn_beside_steps(driver::run(
             Arc::downgrade(&cell),
             cell.work.clone(),
             links,

@@ -224,6 +224,8 @@ pub(crate) struct CallTable<I: Data> {
     /// parameter, and the table uses their union.
     awaited: Mutex<Vec<Durable<Set<I>>>>,
     subscriptions: Subscriptions<I>,
+    /// The lock under which a call stores its result. That may wait for a step, and should occupy only one thread.
+    finishing: Arc<tokio::sync::Mutex<()>>,
 }
 
 struct StagedCall<I> {
@@ -272,12 +274,13 @@ impl<I: Data> Cell for CallTable<I> {
             let calls = self.calls.clone();
             let subscriptions = self.subscriptions.clone();
             let barrier = staged.barrier.clone();
+            let finishing = self.finishing.clone();
             host::spawn(async move {
                 barrier.flushed().await;
                 let result = result.await;
 
-                // A step may have locked these variables.
                 let finish = async move {
+                    let _turn = finishing.lock().await;
                     let finished = index.clone();
                     calls.update(move |calls| {
                         calls.get(&index).filter(|(latest, _)| *latest == number)?;
@@ -302,6 +305,7 @@ impl<I: Data> CallTable<I> {
             next_number: AtomicI64::new(0),
             awaited: Mutex::default(),
             subscriptions: Subscriptions::new(),
+            finishing: Arc::default(),
         })
     }
 

@@ -95,8 +95,9 @@ impl CellHeader {
 
     /// Creates the header of a queue, whose [outside changes](Self::outside_change) never wait for a step.
     ///
-    /// Connections make those changes, and would otherwise freeze during a long step that has locked the queue. The changes
-    /// cannot starve that step, because they end once the queue is full or empty.
+    /// Connections make those changes, and would otherwise freeze during a long step that has locked the queue. They
+    /// invalidate only a step that has read the queue's length. If that step takes longer than the gaps between arrivals, it
+    /// is repeated until the queue is full.
     pub(crate) fn for_io() -> Arc<Self> {
         Self::with_section_lock(Some(Arc::default()))
     }

@@ -136,12 +136,7 @@ async fn a_parallel_service_with_some_slow_requests_is_not_limited() {
 
 #[tokio::test(start_paused = true)]
 async fn a_limit_does_not_hold_back_a_request_that_the_service_waits_for() {
-    let (client, requests, mut responses) = client();
-    let mut link = relay(requests);
-    for key in 0..20 {
-        client.call(key, key, LIMIT).await.unwrap_err();
-        respond(&mut responses, link.recv().await.unwrap()).await;
-    }
+    let (client, mut link, mut responses) = limited().await;
 
     // The service answers only once it has all the requests.
     let mut calls = JoinSet::new();
@@ -158,4 +153,42 @@ async fn a_limit_does_not_hold_back_a_request_that_the_service_waits_for() {
         respond(&mut responses, key).await;
     }
     assert!(calls.join_all().await.iter().all(Result::is_ok));
+}
+
+/// Returns a client that has had so many late responses that it admits one call at a time.
+async fn limited() -> (Echo, UnboundedReceiver<i64>, Output<i64>) {
+    let (client, requests, mut responses) = client();
+    let mut link = relay(requests);
+    for key in 0..20 {
+        client.call(key, key, LIMIT).await.unwrap_err();
+        respond(&mut responses, link.recv().await.unwrap()).await;
+    }
+    sleep(LIMIT / 100).await;
+    (client, link, responses)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_lost_request_does_not_block_impatient_callers() {
+    let (client, link, _responses) = limited().await;
+    for key in 100..120 {
+        client.call(key, key, LIMIT / 10).await.unwrap_err();
+    }
+    assert!(link.len() > 10, "only {} calls were admitted", link.len());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_held_retry_takes_the_late_response_and_frees_its_key() {
+    let (client, mut link, mut responses) = limited().await;
+    client.call(100, 1, LIMIT / 10).await.unwrap_err();
+    assert_eq!(link.try_recv(), Ok(1));
+
+    let retry = tokio::join!(biased; client.call(100, 1, LIMIT), respond(&mut responses, 100));
+    assert_eq!(retry.0, Ok(100));
+    sleep(LIMIT).await;
+    while link.try_recv().is_ok() {
+        respond(&mut responses, 100).await;
+    }
+
+    sleep(LIMIT).await;
+    assert_eq!(client.call(100, 2, LIMIT).await, Err(AnswerError::TimedOut));
 }

@@ -46,7 +46,7 @@ impl Usage {
         );
 
         let mut resources = core.resources.lock();
-        let receiving = host::boxed_task(view.clone().receive());
+        let receiving = host::task(host::beside_steps(view.clone().receive()));
         resources.background.spawn(receiving);
         let finishing = view.clone();
         let finish = move || Box::pin(finishing.clone().finish()) as host::Boxed<()>;

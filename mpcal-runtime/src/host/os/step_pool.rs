@@ -363,7 +363,7 @@ impl Pool {
             state = self.finish_output(worker);
             let has_ticked = worker.has_ticked.load(Ordering::Relaxed);
             if (yielded.is_some() || has_ticked) && state.free_reactor().is_some() {
-                state = self.poll_sockets(state, worker, Some(Duration::ZERO));
+                state = self.poll_sockets(state, worker, index, Some(Duration::ZERO));
             }
             if let Some(task) = yielded {
                 state.jobs.push_back(Job::Turn(task));
@@ -382,8 +382,7 @@ impl Pool {
         worker.has_ticked.store(false, Ordering::Relaxed);
         if state.free_reactor().is_some() {
             state.slots[index].status = Status::Polling;
-            state = self.poll_sockets(state, worker, None);
-            state.slots[index].status = Status::Running;
+            state = self.poll_sockets(state, worker, index, None);
             return self.share_turns(state);
         }
 
@@ -399,6 +398,7 @@ impl Pool {
         &'p self,
         mut state: MutexGuard<'p, State>,
         worker: &Worker,
+        index: usize,
         timeout: Option<Duration>,
     ) -> MutexGuard<'p, State> {
         let reactor = state.reactor.clone().expect("the reactor is free");
@@ -406,9 +406,14 @@ impl Pool {
         drop(state);
 
         reactor.poll(timeout);
-        let mut state = self.finish_output(worker);
+
+        // A connection may be slow too, for example in a user's `Deserialize`, so the clock must see this thread as busy.
+        let mut state = self.state.lock();
         state.is_polled = false;
-        state
+        state.slots[index].status = Status::Running;
+        self.keep_clock_running(&mut state);
+        drop(state);
+        self.finish_output(worker)
     }
 
     /// Polls or wakes the tasks that this thread has woken, and queues the flushes of the logs that it has written.
@@ -472,6 +477,17 @@ impl Pool {
             let mut output = worker.output.lock();
             waiting.tasks.append(&mut output.tasks);
             waiting.logs.append(&mut output.logs);
+        }
+
+        // Turns may wait for a thread, but the replies of earlier ones must not.
+        if state.count(Status::Stalled) >= MAX_STALLED {
+            state.jobs.retain(|job| match job {
+                Job::Turn(_) => true,
+                Job::Flush(log) => {
+                    waiting.logs.push(log.clone());
+                    false
+                }
+            });
         }
 
         if state.jobs.is_empty() && state.free_reactor().is_none() {

@@ -25,6 +25,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use smallvec::SmallVec;
 use tokio::sync::oneshot;
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
@@ -157,15 +158,19 @@ struct PendingCalls<K, Request, Answer> {
 /// An unanswered request, and the caller that waits for its response.
 struct PendingKey<Request, Answer> {
     request: Request,
-    /// The number of responses that are still expected for this request. It can exceed 1 if the request was retried
-    /// after a timeout.
-    unanswered: u64,
+    /// The calls whose responses are still expected, oldest first. There are several if the request was retried after a
+    /// timeout.
+    unanswered: SmallVec<Submission, 1>,
     /// The id of the call that is waiting for the response, and the channel on which to send it the response. `None` if
     /// no call is waiting, for example after a timeout.
     caller: Option<(u64, oneshot::Sender<Answer>)>,
-    /// The start of the latest call.
+}
+
+/// One call's submission of a request.
+struct Submission {
+    call: u64,
     started: Instant,
-    /// The time for which the latest abandoned call has waited.
+    /// The time for which the call has waited, once it has ended.
     patience: Duration,
     admitted: Option<Admitted>,
 }
@@ -199,11 +204,8 @@ impl<K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> PendingCalls<K, R
         let pending = match self.pending.entry(key.clone()) {
             Entry::Vacant(vacant) => vacant.insert(PendingKey {
                 request: request.clone(),
-                unanswered: 0,
+                unanswered: SmallVec::new(),
                 caller: None,
-                started,
-                patience: Duration::ZERO,
-                admitted: None,
             }),
             Entry::Occupied(pending) => {
                 let pending = pending.into_mut();
@@ -218,10 +220,13 @@ impl<K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> PendingCalls<K, R
         let rank = (deadline, self.calls);
         let admission = self.admission.admit(rank, started);
         let (sender, response) = oneshot::channel();
-        pending.unanswered += 1;
         pending.caller = Some((self.calls, sender));
-        pending.started = started;
-        pending.admitted = admission.as_ref().ok().copied();
+        pending.unanswered.push(Submission {
+            call: self.calls,
+            started,
+            patience: Duration::ZERO,
+            admitted: admission.as_ref().ok().copied(),
+        });
         Ok(Registration {
             rank,
             response,
@@ -237,14 +242,20 @@ impl<K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> PendingCalls<K, R
 
         let pending = entry.get_mut();
         let caller = pending.caller.take();
-        match (pending.admitted, &caller) {
-            (Some(call), Some(_)) => self.admission.on_response(call, pending.started),
-            (Some(call), None) => self.admission.on_late_response(call, pending.patience),
-            (None, _) => {}
+        let oldest = pending.unanswered.remove(0);
+        let is_timely = caller
+            .as_ref()
+            .is_some_and(|(call, _)| *call == oldest.call);
+        match oldest.admitted {
+            Some(call) if is_timely => self.admission.on_response(call, oldest.started),
+            Some(call) => self.admission.on_late_response(call, oldest.patience),
+            None => {}
         }
 
-        pending.unanswered -= 1;
-        if pending.unanswered == 0 {
+        if let Some(retry) = pending.unanswered.last_mut().filter(|_| caller.is_some()) {
+            retry.patience = oldest.patience;
+        }
+        if pending.unanswered.is_empty() {
             entry.remove();
         }
         caller.map_or(Recipient::Abandoned, |(_, sender)| {
@@ -261,21 +272,19 @@ impl<K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> PendingCalls<K, R
         let Some(pending) = self.pending.get_mut(key) else {
             return;
         };
-        if pending
-            .caller
-            .as_ref()
-            .is_none_or(|(number, _)| *number != call)
-        {
+        let was_waiting = pending.caller.take_if(|(id, _)| *id == call).is_some();
+        let Some(at) = pending.unanswered.iter().rposition(|it| it.call == call) else {
             return;
-        }
-        pending.caller = None;
-        pending.patience = host::now() - pending.started;
-        if let Some(call) = pending.admitted.take_if(|_| !submitted) {
-            self.admission.on_end(call);
-        }
+        };
 
-        pending.unanswered -= u64::from(!submitted);
-        if pending.unanswered == 0 {
+        let own = &mut pending.unanswered[at];
+        if was_waiting {
+            own.patience = host::now() - own.started;
+        }
+        if !submitted && let Some(admitted) = pending.unanswered.remove(at).admitted {
+            self.admission.on_end(admitted);
+        }
+        if pending.unanswered.is_empty() {
             self.pending.remove(key);
             return;
         }
@@ -392,16 +401,25 @@ impl<K: Eq + Hash + Clone + Send + 'static, Request: Data, Answer: Data>
             ticket: None,
         };
 
-        let exchange = async {
+        let mut response = call.response;
+        let submit = async {
             if let Err(held) = call.admission {
                 Box::pin(guard.wait_for_admission(held)).await;
             }
             guard.ticket = Some(queue.push_withdrawable(&mut Some(request)).await);
-            call.response.await
+        };
+
+        // A retry may get the response to an earlier call before it is submitted.
+        let exchange = async {
+            tokio::select! {
+                biased;
+                () = submit => response.await,
+                answer = &mut response => answer,
+            }
         };
         match host::timeout_at(deadline, exchange).await {
             Ok(Ok(answer)) => {
-                guard.key = None;
+                guard.key.take_if(|_| guard.ticket.is_some());
                 Ok(answer)
             }
             Ok(Err(_)) => Err(AnswerError::KeyPanicked),
@@ -427,13 +445,16 @@ impl<K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> CallGuard<'_, K, 
         let admitted = loop {
             match host::timeout(held.interval, &mut held.admission).await {
                 Ok(admitted) => break admitted.ok(),
-                Err(_) => self.state.keys.lock().admission.check_silence(),
+                Err(_) => self.state.keys.lock().admission.check_silence(host::now()),
             }
         };
 
         let mut keys = self.state.keys.lock();
-        if let Some(pending) = self.key.as_ref().and_then(|key| keys.pending.get_mut(key)) {
-            pending.admitted = admitted;
+        let (_, call) = self.rank;
+        let pending = self.key.as_ref().and_then(|key| keys.pending.get_mut(key));
+        let latest = pending.and_then(|pending| pending.unanswered.last_mut());
+        if let Some(own) = latest.filter(|latest| latest.call == call) {
+            own.admitted = admitted;
         }
     }
 }

@@ -167,7 +167,7 @@ impl<P: Protocol> Nested<P> {
             tasks: Mutex::default(),
         });
         let weak = Arc::downgrade(&cell);
-        let forward = host::spawn(async move {
+        let forward = host::spawn_beside_steps(async move {
             while let Some((request, marks)) = waiting.recv().await {
                 marks.flushed().await;
                 requests.send(request).await;
@@ -176,7 +176,7 @@ impl<P: Protocol> Nested<P> {
             }
         });
         let weak = Arc::downgrade(&cell);
-        let listen = host::spawn(async move {
+        let listen = host::spawn_beside_steps(async move {
             loop {
                 let answer = answers.receive().await;
                 let Some(cell) = weak.upgrade() else { return };

@@ -387,7 +387,7 @@ impl<K: Data> FailureDetector<K> {
             watcher: Arc::default(),
         });
         let mut task = JoinSet::new();
-        task.spawn(host::boxed_task(run(suspected.clone())));
+        task.spawn(host::task(host::beside_steps(run(suspected.clone()))));
         Self {
             suspected,
             _task: Arc::new(Mutex::new(task)),
@@ -442,14 +442,15 @@ async fn watch_all<K: Data>(
                 let mut task = JoinSet::new();
                 let flag = suspected.flag(index);
                 let watcher = suspected.watcher.clone();
-                task.spawn(host::boxed_task(watch_monitor(
+                let watching = watch_monitor(
                     address.clone(),
                     index.to_value(),
                     flag,
                     config,
                     watcher,
                     authentication.clone(),
-                )));
+                );
+                task.spawn(host::task(host::beside_steps(watching)));
                 (address.clone(), task)
             });
         }

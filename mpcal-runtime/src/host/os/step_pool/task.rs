@@ -3,12 +3,13 @@
 //! Each has an *owner*: the ordinary tokio task that awaits it. The owner gets its result or its panic, and cancels it by
 //! being dropped.
 
+use std::cell::Cell;
 use std::future::poll_fn;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::task::{Context, Poll};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
 use futures_util::task::{ArcWake, AtomicWaker, waker_ref};
@@ -22,6 +23,11 @@ use crate::host::Boxed;
 /// The time for which a cancellation waits for a running poll, so that the future's resources are usually released when
 /// its owner has ended. After a longer step, the pool drops the future.
 const CANCELLATION_WAIT: Duration = Duration::from_millis(100);
+
+thread_local! {
+    /// The last time at which a cancellation on this thread has waited in vain.
+    static WAITED_AT: Cell<Option<Instant>> = const { Cell::new(None) };
+}
 
 /// The bit of a task's state that is set from a wake-up until the next poll starts.
 const WOKEN: u8 = 1;
@@ -41,11 +47,15 @@ pub(crate) fn process<T: Send + 'static>(future: Boxed<T>) -> Boxed<T> {
 
     let (future, result) = with_result(future);
     let owner = Owner::new(future, Kind::Process(guard.0.clone()), guard.0.runtime.id());
+
+    // The fields drop in this order, so the task cannot be submitted to a pool that has closed.
+    let owned = (owner, guard);
     Box::pin(async move {
+        let (owner, guard) = &owned;
         tokio::select! {
             biased;
             output = result => output,
-            () = owner.submit_turns(guard) => unreachable!("a process is submitted until it ends"),
+            () = owner.submit_turns(&guard.0) => unreachable!("a process is submitted until it ends"),
         }
     })
 }
@@ -207,7 +217,7 @@ impl Owner {
     ///
     /// The tasks that are ready go first. They often add to the same inbox, and a turn that began now would take their
     /// messages one at a time, with a write and an fsync for each.
-    async fn submit_turns(&self, guard: Arc<PoolGuard>) {
+    async fn submit_turns(&self, pool: &Arc<Pool>) {
         let task = &self.0;
         loop {
             poll_fn(|cx| {
@@ -221,7 +231,7 @@ impl Owner {
 
             tokio::task::yield_now().await;
             task.state.fetch_and(!UNSUBMITTED, Ordering::AcqRel);
-            guard.0.submit(task.clone());
+            pool.submit(task.clone());
         }
     }
 }
@@ -229,7 +239,21 @@ impl Owner {
 impl Drop for Owner {
     fn drop(&mut self) {
         self.0.state.fetch_or(CANCELLED, Ordering::AcqRel);
-        let slot = self.0.future.try_lock_for(CANCELLATION_WAIT);
+
+        // Dropping a node cancels many tasks at once, and must not wait for each of their long steps.
+        let has_waited = WAITED_AT
+            .get()
+            .is_some_and(|at| at.elapsed() < 10 * CANCELLATION_WAIT);
+        let limit = if has_waited {
+            Duration::ZERO
+        } else {
+            CANCELLATION_WAIT
+        };
+        let slot = self.0.future.try_lock_for(limit);
+        if slot.is_none() && !has_waited {
+            WAITED_AT.set(Some(Instant::now()));
+        }
+
         let future = slot.and_then(|mut slot| slot.take());
         drop(future);
     }

@@ -60,9 +60,11 @@ pub(super) struct Held {
 impl Admission {
     /// Admits a call that begins at `now`, or holds it back.
     pub(super) fn admit(&mut self, rank: Rank, now: Instant) -> Result<Admitted, Held> {
-        let is_unneeded = |window: &mut Window| now > window.needed_at + 2 * window.target;
-        if self.held.is_empty() {
-            self.window.take_if(is_unneeded);
+        if self.window.is_some() {
+            self.check_silence(now);
+            let is_unneeded = |window: &mut Window| now > window.needed_at + 2 * window.target;
+            self.window
+                .take_if(|window| self.held.is_empty() && is_unneeded(window));
         }
 
         let has_room = self.has_room();
@@ -134,9 +136,9 @@ impl Admission {
     }
 
     /// Ends the limit if there has been no response for some time.
-    pub(super) fn check_silence(&mut self) {
+    pub(super) fn check_silence(&mut self, now: Instant) {
         self.window
-            .take_if(|window| host::now() >= window.answered_at + window.target);
+            .take_if(|window| now >= window.answered_at + window.target);
         self.admit_held();
     }
 
