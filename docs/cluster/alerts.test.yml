@@ -27,6 +27,7 @@ tests:
       - { series: 'mpcal_problem{kind="hung-fsync", instance="a"}', values: 1x12 2x11 0x8 }
       - { series: 'mpcal_problem{kind="lost-quorum", instance="a"}', values: 1x12 2x11 0x8 }
       - { series: 'mpcal_problem{kind="unreachable-peer", instance="a"}', values: 1x12 2x11 0x8 }
+      - { series: 'mpcal_problem{kind="lagging-replica", instance="a"}', values: 1x12 2x11 0x8 }
       - { series: 'mpcal_problem{kind="full-outbox", instance="a"}', values: 1x12 2x11 0x8 }
       - { series: 'mpcal_problem{kind="expiring-certificate", instance="a"}', values: 1x12 2x11 0x8 }
       - { series: 'mpcal_problem{kind="no-secret", instance="a"}', values: 1x12 2x11 0x8 }
@@ -48,6 +49,7 @@ tests:
           - { labels: '{alertname="MpcalHungFsync", instance="a"}', value: 1 }
           - { labels: '{alertname="MpcalLostQuorum", instance="a"}', value: 1 }
           - { labels: '{alertname="MpcalUnreachablePeer", instance="a"}', value: 1 }
+          - { labels: '{alertname="MpcalLaggingReplica", instance="a"}', value: 1 }
           - { labels: '{alertname="MpcalFullOutbox", instance="a"}', value: 1 }
           - { labels: '{alertname="MpcalExpiringCertificate", instance="a"}', value: 1 }
           - { labels: '{alertname="MpcalNoSecret", instance="a"}', value: 1 }

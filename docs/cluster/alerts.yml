@@ -42,6 +42,14 @@ groups:
           summary: "The replica of {{ $labels.subject }} on {{ $labels.instance }} has stopped with an error"
           description: The node's log has the error and its remedy.
 
+      - alert: MpcalLaggingReplica
+        expr: mpcal_problem{kind="lagging-replica"} > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The replica {{ $labels.subject }} on {{ $labels.instance }} is seconds behind its log"
+          description: Requests may time out, and their retries add to the load. The node's log has the delay.
+
       - alert: MpcalUnreachablePeer
         expr: mpcal_problem{kind="unreachable-peer"} > 0
         for: 1m

@@ -7,14 +7,16 @@
 mod agreement;
 mod backlog;
 mod entry;
+mod lag;
 mod relay;
 mod replacement;
 mod seed;
 
 use std::marker::PhantomData;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use mpcal_runtime::deploy::{BoxError, LibraryResource, ResourceContext};
+use mpcal_runtime::host;
 use mpcal_runtime::resource::{Durable, DurableLog, Input, Output, input, output};
 use mpcal_runtime::value::{Data, Value};
 use mpcal_runtime::{Abort, Durability, Error, MappingMacro, Section, StepResult};
@@ -23,6 +25,7 @@ use tokio::sync::watch;
 
 use self::backlog::Cursor;
 use self::entry::EntryTypes;
+use self::lag::{Counts, LagMonitor};
 use self::relay::{Acknowledgement, Relay};
 use self::replacement::ReplacementNotes;
 pub use self::seed::LogSeed;
@@ -75,13 +78,27 @@ impl<R: Data, W: Data> LibraryResource for ReplicatedLog<R, W> {
         let (deliveries, entries) = input(QUEUE_CAPACITY);
         let (acknowledge, acknowledged) = watch::channel(Acknowledgement::default());
 
+        // Acknowledgements start at 0 after a restart, but only committed entries have left the outbox.
+        let recovered = appended_count.load() - outbox.load().len() as i64;
+        let counts = {
+            let cursor = cursor.clone();
+            let acknowledged = acknowledged.clone();
+            let is_reading = context.log_reader().is_reading();
+            Arc::new(move || {
+                let Cursor { appended, read } = cursor();
+                let Acknowledgement { committed, end, .. } = *acknowledged.borrow();
+                Counts {
+                    appended,
+                    committed: committed.max(recovered),
+                    readable: if is_reading { end } else { 0 },
+                    read,
+                }
+            })
+        };
+
         let obstacle = Arc::new(Mutex::new(None::<String>));
-        let reported = (name.clone(), obstacle.clone());
-        context.report_problems(move || {
-            let (name, obstacle) = &reported;
-            let problem = |message| Problem::new(ProblemKind::FailedReplica, name, message);
-            obstacle.lock().clone().map(problem).into_iter().collect()
-        });
+        let weak_counts = Arc::downgrade(&counts);
+        context.report_problems(inspector(name.clone(), obstacle.clone(), weak_counts));
 
         let relay = Relay {
             reader: context.log_reader(),
@@ -103,19 +120,16 @@ impl<R: Data, W: Data> LibraryResource for ReplicatedLog<R, W> {
         context.spawn(relay.run(config, outbox.load()));
 
         // The model commits every append, even if its writer has terminated.
-        let unfinished = {
-            let appended_count = appended_count.clone();
-            let acknowledged = acknowledged.clone();
-            let log = context.name();
-
-            // Acknowledgements start at 0 after a restart, but only committed entries have left the outbox.
-            let recovered = appended_count.load() - outbox.load().len() as i64;
-            move || {
-                let count = appended_count.load() - acknowledged.borrow().committed.max(recovered);
-                (count > 0).then(|| format!("appends to `{log}` that may be uncommitted ({count})"))
-            }
-        };
-        context.delay_exit(unfinished);
+        let log = context.name();
+        context.delay_exit(move || {
+            let Counts {
+                appended,
+                committed,
+                ..
+            } = counts();
+            let count = appended - committed;
+            (count > 0).then(|| format!("appends to `{log}` that may be uncommitted ({count})"))
+        });
 
         // The peers may need this node's vote to read as far as it has.
         let progress = acknowledged.clone();
@@ -141,6 +155,24 @@ impl<R: Data, W: Data> LibraryResource for ReplicatedLog<R, W> {
             acknowledged,
             types: PhantomData,
         })
+    }
+}
+
+/// Returns the function that finds the problems of the replica `name`. A node's handles keep it after the node has ended,
+/// so it must not own the `counts`, which keep the write-ahead log open.
+fn inspector(
+    name: String,
+    obstacle: Arc<Mutex<Option<String>>>,
+    counts: Weak<impl Fn() -> Counts + Send + Sync>,
+) -> impl Fn() -> Vec<Problem> + Send {
+    let monitor = Mutex::new(LagMonitor::default());
+    move || {
+        let counts = counts.upgrade().map(|counts| counts());
+        let lag = counts.and_then(|counts| monitor.lock().inspect(&name, counts, host::now()));
+
+        // An obstacle explains any lag.
+        let failure = |message| Problem::new(ProblemKind::FailedReplica, &name, message);
+        Vec::from_iter(obstacle.lock().clone().map(failure).or(lag))
     }
 }
 

@@ -43,6 +43,8 @@ pub(super) struct Acknowledgement {
     /// The number of this replica's appends that are committed.
     pub committed: i64,
     pub read_by_all: i64,
+    /// The number of committed entries of all replicas.
+    pub end: i64,
 }
 
 pub(super) struct Relay {
@@ -309,6 +311,7 @@ impl Relay {
             self.acknowledge.send_replace(Acknowledgement {
                 committed: backlog.cursor(&self.id).appended - inherited_count,
                 read_by_all: backlog.read_by_all(),
+                end: backlog.end(),
             });
             None
         };
