@@ -4,8 +4,9 @@
 //! nodes without a link still exchange heartbeats and compare their logs. It stores no result, so a fault is reported
 //! exactly as long as it lasts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::sync::Arc;
 
 use futures_util::stream::{self, BoxStream, SelectAll, StreamExt};
 
@@ -14,11 +15,14 @@ use crate::base::shard_name;
 use crate::deploy::cluster::NodeSpec;
 use crate::deploy::node::NodeCore;
 use crate::deploy::report::NodeReport;
-use crate::host::{Address, Boxed};
+use crate::host::{Address, Boxed, Channels};
 use crate::resource::{AnyMailboxes, Control, LinkTrial, MailboxConfig};
 
 /// The number of handshakes with one peer that are under way together.
 const CONCURRENT_TRIALS: usize = 8;
+
+/// A handshake that has yet to run.
+type Trial = Boxed<Option<Failure>>;
 
 /// The way in which a trial has failed. A later variant says more about the cause.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -27,7 +31,7 @@ enum Failure {
     Silent,
     /// No connection was opened, for this reason.
     Unreachable(String),
-    /// The peer has ended the handshake without giving a reason.
+    /// The peer has ended the handshake without giving a reason, or lacks the mailbox.
     Closed(String),
     /// One of the nodes has refused the other, for this reason.
     Refused(String),
@@ -66,7 +70,7 @@ struct PeerTrials {
 
 impl Trials {
     /// Prepares the trials of `core`. They run while [`finish`](Self::finish) is polled.
-    pub(super) fn new(core: &NodeCore) -> Self {
+    pub(super) fn new(core: &Arc<NodeCore>) -> Self {
         let mut nodes = core.health.nodes.lock().clone();
         nodes.retain(|node| node.name != core.spec().name && node.address.port() != 0);
         let mut links = link_trials(core);
@@ -77,7 +81,7 @@ impl Trials {
             let config = core.cluster.settings.mailboxes.clone();
             let mut trials = vec![try_control(node.address.channel(CHANNEL), config)];
             let links = links.remove(&node.address).unwrap_or_default();
-            trials.extend(links.into_values().map(try_link));
+            trials.extend(links.into_values());
 
             peers.push(PeerTrials {
                 node,
@@ -128,26 +132,34 @@ type LinkKey = (String, bool);
 /// Returns the trials of the node's links, by the address of their peer.
 ///
 /// All shards after the first have the same links over the same tunnel, so the last stands for them.
-fn link_trials(core: &NodeCore) -> BTreeMap<Address, BTreeMap<LinkKey, LinkTrial>> {
+fn link_trials(core: &Arc<NodeCore>) -> BTreeMap<Address, BTreeMap<LinkKey, Trial>> {
     let mut trials = BTreeMap::<_, BTreeMap<_, _>>::new();
     if !core.health.has_started() {
         return trials;
     }
 
-    let port = core.resources.lock().channels.clone();
-    let links = port.map_or_else(Vec::new, |port| port.attached::<AnyMailboxes>());
-    for trial in links.iter().flat_map(|link| link.trials()) {
-        let channel = trial.address().channel_name().unwrap_or_default();
-        let unsharded = shard_name::unqualify(channel);
-        let key = (unsharded.unwrap_or(channel).to_owned(), unsharded.is_some());
+    let mut model_links = BTreeSet::new();
+    for core in core.with_descendants() {
+        let resources = core.resources.lock();
+        model_links.extend(resources.links.iter().map(|(_, link)| link.as_ptr()));
+    }
 
-        let peer = trial.address().without_channel();
-        trials.entry(peer).or_default().insert(key, trial);
+    let port = core.resources.lock().channels.clone();
+    for link in port.iter().flat_map(Channels::attached::<AnyMailboxes>) {
+        let is_of_model = model_links.contains(&Arc::as_ptr(&link));
+        for trial in link.trials() {
+            let channel = trial.address().channel_name().unwrap_or_default();
+            let unsharded = shard_name::unqualify(channel);
+            let key = (unsharded.unwrap_or(channel).to_owned(), unsharded.is_some());
+
+            let of_peer = trials.entry(trial.address().without_channel()).or_default();
+            of_peer.insert(key, try_link(trial, is_of_model));
+        }
     }
     trials
 }
 
-fn try_control(address: Address, config: MailboxConfig) -> Boxed<Option<Failure>> {
+fn try_control(address: Address, config: MailboxConfig) -> Trial {
     Box::pin(async move {
         let error = Control::connect(&address, &config).await.err()?;
 
@@ -160,12 +172,23 @@ fn try_control(address: Address, config: MailboxConfig) -> Boxed<Option<Failure>
     })
 }
 
-fn try_link(trial: LinkTrial) -> Boxed<Option<Failure>> {
+fn try_link(trial: LinkTrial, is_of_model: bool) -> Trial {
     Box::pin(async move {
-        let error = trial.run().await.err()?;
         let channel = trial.address().channel_name().unwrap_or_default();
-        let closed =
-            format!("the peer closed the connection of the link `{channel}`, which it may lack");
-        Some(Failure::new(&error, closed))
+        let failure = match trial.run().await {
+            Ok(missing) => Failure::Closed(format!(
+                "the node at that address does not host the mailbox `{channel}[{}]`",
+                missing?
+            )),
+            Err(error) => Failure::new(
+                &error,
+                format!(
+                    "the peer closed the connection of the link `{channel}`, which it may lack"
+                ),
+            ),
+        };
+
+        // A library may list peers to which it never sends, and have channels that its earlier releases lack.
+        (is_of_model || !matches!(failure, Failure::Closed(_))).then_some(failure)
     })
 }

@@ -64,14 +64,16 @@ impl LinkTrial {
         &self.link.peer.address
     }
 
-    /// Performs the trial. An error of the kind `ConnectionRefused` has a message if either node refuses the other.
-    pub(crate) async fn run(&self) -> io::Result<()> {
+    /// Performs the trial, and returns a mailbox that the peer lacks although the address book lists it there.
+    ///
+    /// An error of the kind `ConnectionRefused` has a message if either node refuses the other.
+    pub(crate) async fn run(&self) -> io::Result<Option<String>> {
         let Endpoint { config, .. } = &*self.endpoint;
         let outcome = host::timeout(config.handshake_timeout, self.shake_hands()).await?;
         outcome.map_err(|error| transport::explained(error, config))
     }
 
-    async fn shake_hands(&self) -> io::Result<()> {
+    async fn shake_hands(&self) -> io::Result<Option<String>> {
         let endpoint = &*self.endpoint;
         let address = self.address();
         endpoint.wait_until_durable().await;
@@ -96,16 +98,8 @@ impl LinkTrial {
         conclude(handshake).await?;
 
         let mut outboxes = self.link.peer.outboxes.iter();
-        match outboxes.find(|(index, _)| !remote.mailboxes.contains(index)) {
-            Some((_, outbox)) => Err(io::Error::new(
-                io::ErrorKind::ConnectionRefused,
-                format!(
-                    "the node at that address does not host mailbox {}",
-                    outbox.name
-                ),
-            )),
-            None => Ok(()),
-        }
+        let missing = outboxes.find(|(index, _)| !remote.mailboxes.contains(index));
+        Ok(missing.map(|(_, outbox)| outbox.name.clone()))
     }
 }
 
@@ -134,7 +128,7 @@ mod tests {
         Mailboxes::builder(config).peers(&peers).open().unwrap()
     }
 
-    async fn try_link<M: Data>(sender: &Mailboxes<i64, M>) -> Result<(), String> {
+    async fn try_link<M: Data>(sender: &Mailboxes<i64, M>) -> Result<Option<String>, String> {
         let outcome = sender.erased().trials()[0].run().await;
         outcome.map_err(|error| error.to_string())
     }
@@ -145,7 +139,7 @@ mod tests {
         let config = MailboxConfig::default();
         assert_eq!(
             try_link(&sender::<i64>(&config, 1, &receiver)).await,
-            Ok(())
+            Ok(None)
         );
 
         let other_model = MailboxConfig {
@@ -158,8 +152,8 @@ mod tests {
         let error = try_link(&sender::<Str>(&config, 1, &receiver)).await;
         assert!(error.unwrap_err().contains("message types"));
 
-        let error = try_link(&sender::<i64>(&config, 2, &receiver)).await;
-        assert!(error.unwrap_err().ends_with("does not host mailbox 2"));
+        let missing = try_link(&sender::<i64>(&config, 2, &receiver)).await;
+        assert_eq!(missing, Ok(Some("2".to_owned())));
     }
 
     #[tokio::test]
