@@ -37,7 +37,7 @@ impl Wal {
             subject(),
             time.as_secs()
         );
-        vec![Problem::new(ProblemKind::HungFsync, subject(), message)]
+        vec![Problem::new(ProblemKind::HungFsync, subject(), message).with_age(time)]
     }
 }
 
