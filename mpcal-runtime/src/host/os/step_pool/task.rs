@@ -14,8 +14,11 @@ use std::time::{Duration, Instant};
 use futures_util::FutureExt;
 use futures_util::task::{ArcWake, AtomicWaker, waker_ref};
 use parking_lot::Mutex;
-use tokio::runtime;
+use tokio::runtime::{self, Handle, RuntimeFlavor};
 use tokio::sync::oneshot;
+use tracing::Dispatch;
+use tracing::instrument::WithSubscriber;
+use tracing::subscriber::NoSubscriber;
 
 use super::{Pool, PoolGuard, os_runtime, with_worker};
 use crate::host::Boxed;
@@ -92,7 +95,7 @@ fn on_tokio(future: Boxed<()>, kind: Kind) -> Boxed<()> {
 /// Splits `future` into a part that runs it, and a part that returns its result or continues its panic.
 fn with_result<T: Send + 'static>(future: Boxed<T>) -> (Boxed<()>, Boxed<T>) {
     let (sender, receiver) = oneshot::channel::<std::thread::Result<T>>();
-    let caught = AssertUnwindSafe(future).catch_unwind();
+    let caught = AssertUnwindSafe(with_thread_subscriber(future)).catch_unwind();
     let result = receiver.map(|end| {
         let end = end.expect("the future is dropped only after its end, or with its owner");
         end.unwrap_or_else(|panic| resume_unwind(panic))
@@ -104,6 +107,17 @@ fn with_result<T: Send + 'static>(future: Boxed<T>) -> (Boxed<()>, Boxed<T>) {
         drop(sender.send(end));
     };
     (Box::pin(running), Box::pin(result))
+}
+
+/// Gives `future` this thread's `tracing` subscriber, if the runtime runs all its tasks on this thread. A test that captures
+/// its log with `set_default` would otherwise miss the events on the pool's threads.
+fn with_thread_subscriber<T: 'static>(future: Boxed<T>) -> Boxed<T> {
+    let subscriber = Dispatch::default();
+    let is_single = Handle::current().runtime_flavor() == RuntimeFlavor::CurrentThread;
+    if !is_single || subscriber.is::<NoSubscriber>() {
+        return future;
+    }
+    Box::pin(future.with_subscriber(subscriber))
 }
 
 enum Kind {
