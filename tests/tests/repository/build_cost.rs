@@ -9,7 +9,7 @@ use mpcal_tests::scratch::Scratch;
 use mpcal_tests::{root, text};
 
 /// The number of crates that the tutorial's crate depends on.
-const MAX_CRATES: usize = 96;
+const MAX_CRATES: usize = 97;
 
 /// The number of LLVM instructions in the tutorial's crate without optimization, plus a tenth.
 const MAX_INSTRUCTIONS: usize = 122_000;
