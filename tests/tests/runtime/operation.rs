@@ -364,8 +364,11 @@ async fn a_node_drains_its_mailboxes() {
 fn steps_are_measured() {
     let recorder = DebuggingRecorder::new();
     let snapshotter = recorder.snapshotter();
+
+    // With a paused clock, the steps run on the thread that has the recorder.
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
+        .start_paused(true)
         .build()
         .unwrap();
     metrics::with_local_recorder(&recorder, || {
