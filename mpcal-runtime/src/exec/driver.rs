@@ -239,7 +239,7 @@ impl<A: Archetype> Driver<A> {
     /// Counts an attempt, and yields to other tasks if that ends the turn.
     async fn maybe_yield(&mut self) {
         self.turn_length += 1;
-        if self.turn_length >= TURN_ATTEMPTS || step_pool::has_ticked() {
+        if self.turn_length >= TURN_ATTEMPTS || step_pool::is_turn_over() {
             self.end_turn().await;
         }
     }
@@ -308,7 +308,7 @@ impl<A: Archetype> Driver<A> {
                     self.stepper.section.retry_path_locked();
 
                     // Arrivals can invalidate a step that reads the length of a queue again and again.
-                    if step_pool::has_ticked() {
+                    if step_pool::is_turn_over() {
                         self.stepper.section.release();
                         self.end_turn().await;
                         self.stepper.section.lock_previous();

@@ -9,20 +9,20 @@
 //! the processes, writes their output and flushes the log. **Such work waits for a turn or a flush, but for at most two
 //! ticks.**
 //!
-//! A clock thread ticks while the pool has jobs. A process yields after the first tick of its turn. If it is still in
-//! its step at the second, its thread is *stalled*: the waiting work goes to other threads, and a new thread takes its
+//! A clock thread ticks while the pool has jobs. A process yields once its turn has lasted about a tick. If it is still in
+//! its step at the second tick, its thread is *stalled*: the waiting work goes to other threads, and a new thread takes its
 //! place.
 
 mod reactor;
 mod task;
 
-use std::cell::OnceCell;
+use std::cell::{Cell, OnceCell};
 use std::collections::VecDeque;
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use parking_lot::{Condvar, Mutex, MutexGuard};
 use tokio::net::TcpStream;
@@ -48,6 +48,8 @@ static POOLS: Mutex<Vec<(runtime::Id, Weak<PoolGuard>)>> = Mutex::new(Vec::new()
 
 thread_local! {
     static WORKER: OnceCell<Arc<Worker>> = const { OnceCell::new() };
+
+    static TURN_STARTED: Cell<Option<Instant>> = const { Cell::new(None) };
 }
 
 /// A log with records that wait for the end of a turn.
@@ -65,10 +67,15 @@ pub(crate) fn is_current() -> bool {
     with_worker(|_| ()).is_some()
 }
 
-/// Returns `true` if the clock has ticked during the current turn, so that the process must yield.
+/// Returns `true` if the current turn has lasted so long that the process must yield.
+///
+/// A tick alone does not end a turn that has just begun. That would split its batch, and each part would need an fsync.
 #[inline]
-pub(crate) fn has_ticked() -> bool {
-    with_worker(|worker| worker.has_ticked.load(Ordering::Relaxed)).unwrap_or(false)
+pub(crate) fn is_turn_over() -> bool {
+    with_worker(|worker| worker.has_ticked.load(Ordering::Relaxed)) == Some(true)
+        && TURN_STARTED
+            .get()
+            .is_some_and(|at| at.elapsed() >= TICK / 2)
 }
 
 /// Has `log` flushed after the current turn, or by its own thread if there is no turn.
@@ -161,6 +168,8 @@ struct State {
     reactor: Option<Arc<Reactor>>,
     /// `true` while a thread polls the reactor. A second one could miss the interruption that is meant for it.
     is_polled: bool,
+    /// `true` during a flush, even after its thread has stalled.
+    is_flushing: bool,
     /// `true` if there has been a job since the last tick.
     was_used: bool,
     is_closed: bool,
@@ -219,6 +228,12 @@ impl State {
         slots.filter(|slot| slot.status == status).count()
     }
 
+    /// Returns `true` if the only waiting job, if any, is left to a flushing thread. The messages that arrive during one
+    /// fsync then share the next.
+    fn waits_for_flush(&self) -> bool {
+        self.jobs.len() <= 1 && self.count(Status::Flushing) > 0
+    }
+
     /// Returns the reactor if no thread polls it.
     fn free_reactor(&self) -> Option<&Arc<Reactor>> {
         self.reactor.as_ref().filter(|_| !self.is_polled)
@@ -271,7 +286,9 @@ impl Pool {
 
     /// Wakes or starts another thread, unless enough are running.
     fn add_thread(self: &Arc<Self>, mut state: MutexGuard<'_, State>) {
-        if state.is_closed || state.count(Status::Running) >= self.parallelism {
+        let has_enough =
+            state.count(Status::Running) >= self.parallelism || state.waits_for_flush();
+        if state.is_closed || has_enough {
             return;
         }
 
@@ -330,7 +347,8 @@ impl Pool {
             // A thread that was stalled or flushing may have been replaced.
             state.slots[index].status = Status::Running;
             let is_needed = state.count(Status::Running) <= self.parallelism
-                && state.count(Status::Stalled) < MAX_STALLED;
+                && state.count(Status::Stalled) < MAX_STALLED
+                && !state.waits_for_flush();
             let Some(job) = state.jobs.pop_front_if(|_| is_needed) else {
                 if state.is_closed {
                     state.slots[index].status = Status::Idle;
@@ -345,13 +363,19 @@ impl Pool {
             let yielded = match job {
                 Job::Turn(task) => {
                     drop(state);
+                    TURN_STARTED.set(Some(Instant::now()));
                     task.poll().then_some(task)
                 }
                 // One flush at a time leaves threads for the processes if a disk hangs.
-                Job::Flush(log) if state.jobs.is_empty() && state.count(Status::Flushing) == 0 => {
+                Job::Flush(log) if state.jobs.is_empty() && !state.is_flushing => {
+                    state.is_flushing = true;
                     state.slots[index].status = Status::Flushing;
                     drop(state);
                     log.flush_here();
+                    state = self.state.lock();
+                    state.is_flushing = false;
+                    state.slots[index].status = Status::Running;
+                    drop(state);
                     None
                 }
                 Job::Flush(log) => {
@@ -471,9 +495,7 @@ impl Pool {
             if !status.is_busy() || !worker.has_ticked.swap(true, Ordering::Relaxed) {
                 continue;
             }
-            if *status == Status::Running {
-                *status = Status::Stalled;
-            }
+            *status = Status::Stalled;
             let mut output = worker.output.lock();
             waiting.tasks.append(&mut output.tasks);
             waiting.logs.append(&mut output.logs);
