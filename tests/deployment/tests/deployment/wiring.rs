@@ -195,10 +195,11 @@ async fn each_kind_of_binding_works_over_tcp() -> Result<()> {
             .wait_for(|lost| lost.contains(&Atom::new("roof"))),
     )
     .await?;
-    assert_eq!(
-        *watcher.alarms()?.load().at(&Atom::new("roof"))?.at(&2)?,
-        14
-    );
+
+    // Two variables are no snapshot, so the step that has written `lost` may still be writing the alarm.
+    let (alarms, roof) = (watcher.alarms()?, Atom::new("roof"));
+    let raised = alarms.wait_for(|all| all.at(&roof).and_then(|it| it.at(&2)).ok() == Some(&14));
+    timeout(LIMIT, raised).await?;
     Ok(running.shut_down().await.map(drop)?)
 }
 

@@ -4,7 +4,7 @@
 //! wake two threads.
 
 use std::collections::HashMap;
-use std::io::{self, Read, Write};
+use std::io::{self, IoSlice, Read, Write};
 use std::net::Shutdown;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -206,6 +206,21 @@ impl AsyncWrite for Socket {
     ) -> Poll<io::Result<usize>> {
         let [_, writing] = &*self.readiness;
         writing.poll_transfer(cx, bytes.len(), || (&self.stream).write(bytes))
+    }
+
+    // TLS has one write for its last alert, which may follow another record.
+    fn poll_write_vectored(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        slices: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        // The system limits the number of slices, so a short write does not show that the socket is full.
+        let [_, writing] = &*self.readiness;
+        writing.poll_transfer(cx, 0, || (&self.stream).write_vectored(slices))
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        true
     }
 
     fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {

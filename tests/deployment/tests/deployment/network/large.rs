@@ -115,7 +115,8 @@ fn a_broken_transfer_is_repeated_and_delivered_once() {
     });
 }
 
-#[tokio::test]
+/// The paused clock keeps the connections on the test's thread, so the transfer cannot end between two reads.
+#[tokio::test(start_paused = true)]
 async fn a_transfer_does_not_delay_another_mailbox() -> Result<()> {
     let (mut from, mut to) = pair("127.0.0.1:0", Delivery::Reliable, [chunked; 2]).await;
     write(&mut from, 1, 3 * MIB).await?;
@@ -127,6 +128,8 @@ async fn a_transfer_does_not_delay_another_mailbox() -> Result<()> {
         commit(|section| to.read(section, &1)).await,
         Err(Abort::Retry)
     ));
+
+    tokio::time::resume();
     assert_eq!(read(&mut to, 1).await?, 3 * MIB);
     Ok(())
 }
