@@ -5,6 +5,7 @@
 mod contracts;
 mod crashes;
 mod distribute;
+mod effects;
 mod history;
 mod libraries;
 mod links;

@@ -384,6 +384,7 @@ impl Compilation {
             let mut model = resolved.model.clone();
             let normal = crate::middle::normalize::normalize(&mut model, out);
             crate::front::check::check_history(&model, &normal, out);
+            crate::front::check::check_effects(&model, &normal, out);
             crate::front::check::warn_computed_inboxes(&model, &normal, out);
             crate::front::check::check_requests(&self.sources, &model, &normal, out);
             crate::front::check::check_open_sets(&model, &normal, self.configuration()?, out);

@@ -29,6 +29,7 @@
 
 pub mod alpha_rename;
 pub mod contract;
+pub mod effects;
 pub mod environment;
 pub mod evaluation;
 pub mod history;

@@ -280,6 +280,7 @@ impl SpecCompilation {
             scenario,
             without_environment,
             crash_count: 0,
+            with_effects: Vec::new(),
             added_variables: Vec::new(),
             remaining_bounds: Vec::new(),
             has_mpcal_block: false,
@@ -326,6 +327,7 @@ impl SpecCompilation {
             has_mpcal_block,
             failure,
             crash_count,
+            with_effects,
             added_variables,
             remaining_bounds,
             ..
@@ -404,6 +406,9 @@ impl SpecCompilation {
         }
         if let (Some(spec), Some((_, start)), 1..) = (&mut spec, configuration, crash_count) {
             scenario::expose_crashes(spec, &options.scenario, start, &mut out);
+        }
+        if let (Some(spec), Some((_, start))) = (&spec, configuration) {
+            scenario::expose_effects(spec, &sources, &with_effects, start, &mut out);
         }
         let lacks_environment = spec
             .as_ref()
@@ -525,6 +530,8 @@ struct Translator<'r> {
     /// The paths of the models that get no environment steps.
     without_environment: &'r [&'r str],
     crash_count: u8,
+    /// The paths of the models that apply `Effect`.
+    with_effects: Vec<String>,
     /// The variables that the translation has added for its crashes and its environment steps.
     added_variables: Vec<Variable>,
     remaining_bounds: Vec<String>,
@@ -542,6 +549,10 @@ impl Translator<'_> {
             unbounded_except: self.scenario.unbounded_except.take(),
             ..Scenario::default()
         };
+        if compilation.has_effects() {
+            self.with_effects
+                .push(compilation.sources().model().path.to_string());
+        }
         if let Some((_, remaining)) = compilation.unbounded() {
             self.remaining_bounds.extend(remaining.iter().cloned());
         }

@@ -15,7 +15,7 @@
 //! | [`FailureDetector`] | [`resource::FailureDetector`] |
 //! | [`Lease`], [`LeaseGrant`] | [`HolderTimer`], [`GrantorTimer`] |
 //! | [`Requests`], [`Replies`] | the two ends of a [`ClientHandle`]; [`Input`], [`Output`] |
-//! | [`Call`] | [`Caller`], from a [`Service`] |
+//! | [`Call`], [`Effect`] | [`Caller`], from a [`Service`] |
 //! | [`Crash`] | [`NoCrash`] |
 //!
 //! [`Own`] binds a resource without an index to a parameter such as `ref timer[_]`, and keeps its marker trait.
@@ -111,6 +111,8 @@ markers! {
     Replies, "`Replies` needs `standard::ClientHandle::replies` or `resource::Output`";
     /// Calls to an outside service, each of which starts at most once and only after its step is durable.
     Call, "`Call` needs `standard::Service::caller`";
+    /// Calls like those of [`Call`], each of which takes effect at most once, and perhaps after it has failed.
+    Effect, "`Effect` needs `standard::Service::caller`";
     /// The moments at which a process crashes, of which a real process sees none.
     Crash, "`Crash` needs `standard::NoCrash`";
 }
@@ -138,4 +140,5 @@ impl<T: Data> Requests for Input<T> {}
 impl<T: Data> Replies for ReplyQueue<T> {}
 impl<T: Data> Replies for Output<T> {}
 impl<I: Data, A: Data, O: Data> Call for Caller<I, A, O> {}
+impl<I: Data, A: Data, O: Data> Effect for Caller<I, A, O> {}
 impl<I: Data> Crash for NoCrash<I> {}

@@ -9,6 +9,7 @@
 //! result. The result has a source map, in which each conjunct leads to its statement, or else to its label.
 
 mod crashes;
+mod effects;
 mod fair_branches;
 mod fairness;
 mod formula;
@@ -20,12 +21,14 @@ use std::ops::Range;
 
 pub use self::crashes::{CRASH_ACTION, DISK_LOSS_ACTION};
 pub(crate) use self::crashes::{Crashes, wrapper};
+pub use self::effects::LATE_LANDING_ACTION;
 use self::fair_branches::FairActions;
 use super::pluscal::body::comments;
 use super::pluscal::expr::{ATOM, ExprPrinter, Spellings};
 use super::pluscal::layout::indent;
 use super::pluscal::lower::{LoweredAlgorithm, LoweredProcess, TargetLanguage};
 use super::pluscal::pretty::{self, Doc, FILL, INDENT, doc, group};
+use super::pluscal::scope::FileScope;
 use super::pluscal::section::{self, SectionContext, assigned_before_call};
 use super::tla::formula::{LocalAction, TlaFormula};
 use crate::back::pluscal::clash;
@@ -35,7 +38,7 @@ use crate::base::source::{MappedText, Mapping, Source, Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Jump, Section};
 use crate::ir::production;
-use crate::ir::resolved::{Initial, VariableId};
+use crate::ir::resolved::{Initial, Model, VariableId};
 use crate::ir::trees::Trees;
 use crate::syntax::File;
 use crate::syntax::ast::Module;
@@ -62,20 +65,44 @@ pub(crate) fn translate(
     cx.fair_actions = fair_branches::actions(&lowered, &scope);
 
     // A property that reads a constant `pc` in the archetype engine must also be valid with crashes.
-    if crashes.is_some() {
+    if crashes.is_some() || !model.environment.effects.is_empty() {
         cx.require_pc();
     }
-    let crashes = crashes
-        .map(|crashes| crashes::actions(&cx, &scope, crashes, out))
-        .unwrap_or_default();
+    let added = AddedActions::new(&cx, &scope, model, crashes, out);
 
     let mut body = cx.declarations();
     body.append(cx.initial());
-    body.append(crashes.definitions);
+    body.append(added.definitions);
     body.append(cx.actions(out)?);
-    body.append(cx.next(crashes.steps));
-    body.append(cx.specification(model.is_fair, crashes.fairness));
+    body.append(cx.next(added.steps));
+    body.append(cx.specification(model.is_fair, added.fairness));
     Some(with_default_constant(body))
+}
+
+/// The actions of a translation that belong to no process.
+#[derive(Default)]
+struct AddedActions {
+    definitions: MappedText,
+    /// The disjuncts of `Next`.
+    steps: Vec<TlaFormula>,
+    /// The conjuncts of `Spec`.
+    fairness: Vec<TlaFormula>,
+}
+
+impl AddedActions {
+    fn new(
+        translator: &Translator<'_>,
+        scope: &FileScope,
+        model: &Model,
+        crashes: Option<&Crashes<'_>>,
+        out: &mut Diagnostics,
+    ) -> Self {
+        let mut added = crashes
+            .map(|crashes| crashes::actions(translator, scope, crashes, out))
+            .unwrap_or_default();
+        effects::add_actions(translator, scope, model, &mut added);
+        added
+    }
 }
 
 /// Returns `body`, preceded by a declaration of `defaultInitValue` if it needs one.

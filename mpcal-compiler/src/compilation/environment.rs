@@ -6,13 +6,13 @@ use std::sync::OnceLock;
 
 use super::{Compilation, QueryResult};
 use crate::back::pluscal::scope::FileScope;
-use crate::base::diagnostic::{Code, Diagnostics};
+use crate::base::diagnostic::{Code, Diagnostic, Diagnostics};
 use crate::ir::normal::Normal;
 use crate::ir::resolved::Model;
 use crate::ir::trees::CheckableModel;
 use crate::ir::trees::Trees;
 use crate::middle::annotations::fair;
-use crate::middle::environment::{BoundRemover, mark_fair_branches};
+use crate::middle::environment::{BoundRemover, add_effect_tables, mark_fair_branches};
 use crate::middle::unassigned::assert_assigned;
 
 /// The cached results of this module's queries, which report no diagnostics of their own.
@@ -44,6 +44,7 @@ impl Compilation {
                 assert_assigned(&mut trees.model, &mut trees.normal);
             }
             if has_steps {
+                add_effect_tables(&mut trees, &self.free_names()?);
                 self.add_environment_steps(&mut trees.model, &mut trees.normal)?;
             }
             Some(trees)
@@ -84,6 +85,7 @@ impl Compilation {
             assert_assigned(&mut trees.model, &mut trees.normal);
         }
         if !self.scenario.omits_environment {
+            add_effect_tables(&mut trees, &self.free_names()?);
             self.add_environment_steps(&mut trees.model, &mut trees.normal)?;
         }
         Some(Cow::Owned(trees))
@@ -111,6 +113,40 @@ impl Compilation {
     pub fn has_environment_steps(&self) -> bool {
         self.normal_with_environment()
             .is_some_and(|trees| trees.model.environment.variables().next().is_some())
+    }
+
+    /// Returns `true` if the model applies `Effect`. Only the TLA+ translation has the steps in which its calls land.
+    #[must_use]
+    pub fn has_effects(&self) -> bool {
+        self.model()
+            .is_some_and(|model| model.worlds().next().is_some())
+    }
+
+    /// Reports an `Effect` whose landings the scenario cannot have, and returns `None` if there is one.
+    pub(super) fn check_landings(&self, out: &mut Diagnostics) -> Option<()> {
+        let model = &self.normal()?.model;
+        let Some(used) = model.effect_uses().first().copied() else {
+            return Some(());
+        };
+
+        let clause = model.mapping_macros[used.mapping.index()].span;
+        let error = |message| Diagnostic::error(Code::StandardMapping, clause, message);
+        if self.scenario.unbounded_except.is_some() {
+            out.push(
+                error("a proof cannot cover `Effect`")
+                    .because("the translation bounds the calls that may land late")
+                    .help("check the model with `verify`, or map the variable via `Call` to prove the invariants that do not read the world"),
+            );
+        } else if self.scenario.omits_environment {
+            out.push(
+                error("an instance of this model lacks the variables of `Effect`")
+                    .because("calls cannot land late without them")
+                    .help("declare all variables of the translation before the instance, or check the model itself"),
+            );
+        } else {
+            return Some(());
+        }
+        None
     }
 
     /// Returns `true` if the checker adds assertions for the macros' contracts, which generated code lacks.

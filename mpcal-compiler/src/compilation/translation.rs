@@ -60,13 +60,21 @@ impl Compilation {
             )?;
             let text = region::without_wrapper(text);
 
-            let (trees, Some(crashes)) = self.translated_trees(out)? else {
+            let (trees, crashes) = self.translated_trees(out)?;
+            if crashes.is_some() {
+                self.check_view(out);
+            } else if !self.has_effects() {
                 return Some(text);
-            };
+            }
             let (file, modules) = self.files()?;
-            self.check_view(out);
-            let wrapper =
-                crate::back::tla::wrapper(&self.sources, file, modules, &trees, &crashes, out)?;
+            let wrapper = crate::back::tla::wrapper(
+                &self.sources,
+                file,
+                modules,
+                &trees,
+                crashes.as_ref(),
+                out,
+            )?;
             region::with_wrapper(text, &wrapper)
         };
         self.memoize(&self.rewritten, find).ok().map(String::as_str)
@@ -85,6 +93,7 @@ impl Compilation {
             let (file, modules) = self.files()?;
             portability::warn_module_name(self.sources.model(), &file.module, out);
             self.check_renamings();
+            self.check_landings(out)?;
 
             let (trees, crashes) = self.in_scenario(self.trees_for_tla()?, out)?;
             if crashes.is_some() {
@@ -246,11 +255,18 @@ impl Compilation {
     /// Returns a PlusCal translation that takes only the steps of a recorded run, for trace validation with TLC.
     ///
     /// # Errors
-    /// Returns a message if the model has errors, has procedures, has no archetype, or cannot be translated.
+    /// Returns a message if the model has errors, has procedures or effects, has no archetype, or cannot be translated.
     pub fn trace_validation_model(&self) -> Result<TraceSpecification, String> {
         let (Some((file, modules)), Some(trees)) = (self.files(), self.normal()) else {
             return Err(self.report(false));
         };
+        if self.has_effects() {
+            return Err(
+                "no log shows when the calls of an `Effect` land, so TLC cannot follow it; \
+                        use `mpcal-build trace check`"
+                    .to_owned(),
+            );
+        }
         let mut trees = trees.clone();
         let mut out = Diagnostics::default();
         let mapped = recorded::instrument(&mut trees)?;

@@ -6,7 +6,7 @@ use crate::ir::resolved::{Role, VariableId};
 use crate::ir::scenario::Scenario;
 use crate::ir::storage::ProcessStorage;
 use crate::ir::trees::{CheckableModel, Trees};
-use crate::middle::environment::{add_steps, apply_scenario};
+use crate::middle::environment::{add_effect_tables, add_steps, apply_scenario};
 use crate::middle::specialize::specialize;
 use crate::middle::unassigned::assert_assigned;
 
@@ -20,10 +20,12 @@ pub struct ViewedModel {
 }
 
 impl Compilation {
-    /// Returns `true` if the scenario has crashes or link capacities, which a search takes from the translation.
+    /// Returns `true` if there are crashes, link capacities or effects, which a search takes from the translation.
     #[must_use]
     pub fn needs_translation(&self) -> bool {
-        self.crash_count().is_some_and(|count| count > 0) || !self.scenario.capacities.is_empty()
+        self.crash_count().is_some_and(|count| count > 0)
+            || !self.scenario.capacities.is_empty()
+            || self.has_effects()
     }
 
     /// Returns `true` if a tail call leaves parameters in the state, which only the translation has exactly.
@@ -86,6 +88,7 @@ impl Compilation {
 
         let mut trees = written.clone();
         assert_assigned(&mut trees.model, &mut trees.normal);
+        add_effect_tables(&mut trees, &is_free);
         add_steps(
             &self.sources,
             &mut trees.model,

@@ -602,6 +602,56 @@ InTransit(inbox) ==
     }
   }
 
+  \* A `Call` that changes the outside world, of which the global variable `world` holds the part that matters.
+  \*
+  \* `Apply` names an operator that takes the world and the argument of a call. It returns the possible outcomes, as a
+  \* non-empty set of records `[world |-> w, result |-> v]`. Only properties and other effects may use `world`.
+  \*
+  \* Initial value: `<<>>`, or a constant function to `<<>>` if mapped as `service[_]`. It is a function from each process
+  \* that awaits a result to the argument of its call.
+  \* Write: starts a call with the written argument, and abandons the process's previous call. Read its result under
+  \* another label.
+  \* Read: waits until the call has landed, and yields `[status |-> "ok", value |-> v]`. It may instead abandon the call,
+  \* yield `[status |-> "failed"]` or `[status |-> "timeout"]`, and take 1 from `budget`.
+  \* Guarantee: a call lands at most once, after the step that wrote it is durable. A check lets it land in a step of its
+  \* own, which applies one outcome. A crash abandons the node's calls, and an abandoned call may land at any later
+  \* time, or never. Only generated code that runs this macro in memory applies a call at its read.
+  \* @contract
+  \*   indices: 0, 1;
+  \*   initial: $variable = <<>>;
+  \*   write: call;
+  mapping macro Effect(ref budget, ref world, Apply) {
+    read {
+      await self \in DOMAIN $variable;
+      either {
+        with (outcome \in Apply) {
+          world := outcome.world;
+          with (result = outcome.result) {
+            hold();
+            $variable := [caller \in (DOMAIN $variable) \ {self} |-> $variable[caller]];
+            yield [status |-> "ok", value |-> result];
+          };
+        };
+      } or {
+        await budget > 0;
+        fault();
+        budget := budget - 1;
+        either {
+          hold();
+          $variable := [caller \in (DOMAIN $variable) \ {self} |-> $variable[caller]];
+          yield [status |-> "failed"];
+        } or {
+          hold();
+          $variable := [caller \in (DOMAIN $variable) \ {self} |-> $variable[caller]];
+          yield [status |-> "timeout"];
+        };
+      };
+    }
+    write {
+      yield [caller \in (DOMAIN $variable) \cup {self} |-> IF caller = self THEN $value ELSE $variable[caller]];
+    }
+  }
+
   \* The moments at which a process crashes.
   \*
   \* Write `await crash; restart();` for a process that recovers, or else `await down[self]; goto Done;`.

@@ -12,6 +12,7 @@ mod mapping;
 mod markers;
 mod names;
 mod observed;
+mod outcomes;
 mod overrides;
 mod properties;
 mod restart;

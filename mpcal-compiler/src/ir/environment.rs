@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 use crate::base::source::Span;
 use crate::ir::contract::WriteEffect;
+use crate::ir::effects::EffectTables;
 use crate::ir::normal::{Block, MappingBody, Normal, Step};
 use crate::ir::resolved::{
     ArchetypeId, BoundId, Expr, ExprId, ExprKind, MappingMacroId, Model, ProcedureId, VariableId,
@@ -73,6 +74,8 @@ pub struct Environment {
     pub(crate) faults_ended: Option<VariableId>,
     /// The added variable of each open set, which holds the members that may still leave.
     pub departable: Vec<VariableId>,
+    /// The added variables of each variable that is mapped via `Effect`.
+    pub(crate) effects: Vec<EffectTables>,
     /// The names that the last read of each added step binds.
     pub(crate) hold_reads: HashSet<BoundId>,
     /// The reads for which an added step fails if their section has written at the same index.
@@ -132,10 +135,12 @@ impl Environment {
 
     /// Returns the added global variables.
     pub fn variables(&self) -> impl Iterator<Item = VariableId> + '_ {
+        let effects = self.effects.iter();
         self.faults_ended
             .into_iter()
             .chain(self.departable.iter().copied())
             .chain(self.held.iter().copied())
+            .chain(effects.flat_map(|it| [it.pending, it.results, it.orphans]))
     }
 
     /// Returns `true` if `arms` are those of an added `either`: the model's own code, and then environment steps.

@@ -21,6 +21,8 @@ pub struct Row {
     pub(crate) blocking: Blocking,
     /// `true` if a read yields the process's view of the variable, so that operators read through the macro too.
     pub is_view: bool,
+    /// `true` if the last two arguments are a world and the operator that [applies a call](super::effects) to it.
+    pub(crate) has_world: bool,
     /// `true` if the macro's argument limits the messages in transit.
     has_capacity: bool,
     /// `true` if the `read` block chooses among samples, whereas a node may get any value of their type.
@@ -122,6 +124,7 @@ const fn row(kind: Kind, resource: &'static str) -> Row {
         implies_recovery: false,
         blocking: Blocking::Unknown,
         is_view: false,
+        has_world: false,
         has_capacity: false,
         has_samples: false,
         assumption: None,
@@ -148,6 +151,17 @@ const fn timer(kind: Kind, resource: &'static str) -> Row {
         domain: DomainUse::ComputedKeys,
         blocking: Blocking::FalseWhilePending,
         ..row(kind, resource)
+    }
+}
+
+const fn call(assumption: &'static str) -> Row {
+    Row {
+        contents: Contents::PerProcess,
+        crash: Some(OnCrash::ForgetCalls),
+        blocking: Blocking::WhilePending,
+        has_samples: true,
+        assumption: Some(("resource", assumption)),
+        ..row(Kind::Call, "call")
     }
 }
 
@@ -225,14 +239,7 @@ table! {
     /// The replies to clients.
     Replies: row(Kind::Replies, "replies"),
     /// An asynchronous call of the user's code.
-    Call: Row {
-        contents: Contents::PerProcess,
-        crash: Some(OnCrash::ForgetCalls),
-        blocking: Blocking::WhilePending,
-        has_samples: true,
-        assumption: Some(("resource", "the service returns only the results of {clause}")),
-        ..row(Kind::Call, "call")
-    },
+    Call: call("the service returns only the results of {clause}"),
     /// A crash of the process.
     Crash: Row { crash: Some(OnCrash::Recover), implies_recovery: true, ..row(Kind::Crash, "crash") },
     /// A set of messages, of which each process sees a growing subset.
@@ -246,6 +253,12 @@ table! {
     Batch: batch(Delivery::Reliable),
     /// A write of many messages to one mailbox of a link that may lose messages.
     LossyBatch: batch(Delivery::Relaxed),
+    /// A call whose effect on the outside world the model describes.
+    Effect: Row {
+        has_world: true,
+        ..call("the service acts as {clause} does; a call lands unless it is abandoned, \
+                and at most 2 abandoned calls with equal arguments are in flight")
+    },
 }
 
 impl Standard {

@@ -11,6 +11,7 @@
 //! ```
 //!
 //! The members of an open set also get steps for their [`departures`], and [`equal_indices`] adds steps that only fail.
+//! The calls of [`effects`] land in actions that belong to no process, so only the translations get their tables.
 //!
 //! In: a model in normal form. Out: the model that the checker and both translations use. It has every behaviour of the
 //! original, and needs no new process and no new fairness condition, so `pcal.trans` can translate it. An answer is held
@@ -20,6 +21,7 @@
 
 mod builder;
 mod departures;
+mod effects;
 mod equal_indices;
 mod fair_branches;
 mod faults;
@@ -35,6 +37,7 @@ mod unacknowledged;
 mod unbounded;
 mod views;
 
+pub(crate) use effects::add_effect_tables;
 pub(crate) use fair_branches::{mark_fair_branches, paths_through};
 pub(crate) use link_as_queue::warn_links_as_queues;
 pub(crate) use one_step::check_answers_in_one_step;

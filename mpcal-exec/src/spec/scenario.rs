@@ -1,6 +1,6 @@
 //! The adjustments of a specification whose translation has the crash action or environment steps.
 
-use mpcal_compiler::back::tla::{CRASH_ACTION, DISK_LOSS_ACTION};
+use mpcal_compiler::back::tla::{CRASH_ACTION, DISK_LOSS_ACTION, LATE_LANDING_ACTION};
 use mpcal_compiler::base::diagnostic::{Code, Diagnostic, Diagnostics};
 use mpcal_compiler::base::source::{Sources, Span};
 use mpcal_compiler::ir::resolved::Variable;
@@ -27,13 +27,7 @@ pub(super) fn expose_crashes(
         required.push((DISK_LOSS_ACTION, "lost disks"));
     }
     for (action, faults) in required {
-        let is_action = |kind: &TermKind| {
-            let TermKind::Call(id, _) = kind else {
-                return false;
-            };
-            spec.definitions[id.0 as usize].name.contains(action)
-        };
-        if !reaches(&spec.definitions, &steps.term, is_action) {
+        if !has_action(spec, &steps.term, action) {
             let message = format!("the configured behaviour has no {faults}");
             let help = format!(
                 "base it on `Next`, or add `\\E node \\in NodeLayout : {action}(node)` to its steps;\n\
@@ -47,6 +41,42 @@ pub(super) fn expose_crashes(
     if scenario.nodes.is_some() {
         spec.symmetry = None;
     }
+}
+
+/// Keeps the configuration at `configuration` from hiding the calls that land late in the models at `paths`.
+pub(super) fn expose_effects(
+    spec: &Spec,
+    sources: &Sources,
+    paths: &[String],
+    configuration: Span,
+    out: &mut Diagnostics,
+) {
+    let Some(Behaviour::Specification(steps) | Behaviour::InitAndNext(_, steps)) = &spec.behaviour
+    else {
+        return;
+    };
+
+    let paths: Vec<_> = paths.iter().map(String::as_str).collect();
+    if has_behaviour_of(spec, sources, &paths)
+        && !has_action(spec, &steps.term, LATE_LANDING_ACTION)
+    {
+        let message =
+            "the configured behaviour has no step in which an abandoned call of `Effect` lands";
+        out.push(
+            Diagnostic::error(Code::Configuration, configuration, message)
+                .help("base it on `Next`"),
+        );
+    }
+}
+
+/// Returns `true` if `steps` uses a definition whose name contains `action`.
+fn has_action(spec: &Spec, steps: &Term, action: &str) -> bool {
+    reaches(&spec.definitions, steps, |kind| {
+        let TermKind::Call(id, _) = kind else {
+            return false;
+        };
+        spec.definitions[id.0 as usize].name.contains(action)
+    })
 }
 
 /// Returns the warning for an `INSTANCE` that has no substitution for the added variable `name`.

@@ -10,6 +10,7 @@ pub mod compile;
 mod configurations;
 mod corpus_types;
 mod diagnostics;
+mod effects;
 mod expressions;
 mod format;
 mod names;

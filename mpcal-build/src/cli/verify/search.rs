@@ -277,6 +277,11 @@ impl<'r> Run<'r> {
             .config
             .compilation(&self.flags.file)
             .map_err(|error| report::file_error(self.format, &error))?;
+        if model.has_effects() {
+            let note = "generated code has no steps in which the calls of an `Effect` land; checking the model";
+            report::note(self.format, note);
+            return self.search_model(false);
+        }
         let code = (linked.code)().map_err(|error| self.model_error(&error.to_string()))?;
 
         let mut crashless = self.config.clone();

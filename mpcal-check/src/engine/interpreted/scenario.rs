@@ -1,4 +1,4 @@
-//! The search of an [`Interpreted`] model whose nodes crash, whose links have capacities, whose liveness depends on
+//! The search of an [`Interpreted`] model whose nodes crash, whose links have capacities, whose calls have effects, whose liveness depends on
 //! `@fair`, or whose tail calls leave parameters behind.
 //!
 //! Searches explore such a model's TLA+ translation, as `verify` does. Simulations and trace validation keep using the
@@ -35,7 +35,17 @@ impl Interpreted {
                 .requested_crashes()
                 .is_some_and(|count| count > 0);
             let reason = "generated code has no crashes, so use `Interpreted::new`";
-            has_crashes.then(|| Err(crash_error(reason)))
+            if compilation.has_effects() {
+                let message = "generated code has no steps in which the calls of an `Effect` land\n\
+                               help: check the model with `Interpreted::new`";
+                Some(Err(message.to_owned()))
+            } else {
+                has_crashes.then(|| Err(crash_error(reason)))
+            }
+        } else if compilation.has_effects() {
+            let explain =
+                |reason| format!("only the translation has the steps of `Effect`: {reason}");
+            Some(translate().map_err(explain))
         } else if compilation.needs_translation() {
             Some(translate().map_err(|reason| crash_error(&reason)))
         } else if compilation.needs_fair_branches() {

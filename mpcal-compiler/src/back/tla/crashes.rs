@@ -19,7 +19,7 @@ use std::collections::{HashMap, HashSet};
 
 pub(crate) use self::wrapper::wrapper;
 use super::formula::TlaFormula;
-use super::{Translator, definition, tuple};
+use super::{AddedActions, Translator, definition, tuple};
 use crate::back::pluscal::expr::{ATOM, ExprPrinter};
 use crate::back::pluscal::lower::{LoweredAlgorithm, LoweredProcess};
 use crate::back::pluscal::pretty::{Doc, FILL, doc, group, hang};
@@ -54,16 +54,6 @@ pub struct Crashes<'m> {
     pub(crate) normal: &'m Normal,
     /// The printed ids of each node's processes, or `None` for the default layout.
     pub(crate) nodes: Option<&'m [Vec<String>]>,
-}
-
-/// The additions to a translation.
-#[derive(Default)]
-pub(super) struct CrashActions {
-    pub(super) definitions: MappedText,
-    /// The disjuncts of `Next`.
-    pub(super) steps: Vec<TlaFormula>,
-    /// The conjuncts of `Spec`.
-    pub(super) fairness: Vec<TlaFormula>,
 }
 
 /// A process declaration that runs on nodes.
@@ -102,7 +92,7 @@ pub(super) fn actions(
     scope: &FileScope,
     crashes: &Crashes<'_>,
     out: &mut Diagnostics,
-) -> CrashActions {
+) -> AddedActions {
     let instances = Instance::all(translator.lowered, &crashes.storage);
     let without_disks = Instance::all(translator.lowered, &crashes.storage_without_disks);
     let mut printer = CrashPrinter {
@@ -142,7 +132,7 @@ pub(super) fn actions(
         let losses = printer.define_disk_loss();
         steps.extend(losses.into_iter().map(TlaFormula::plain));
     }
-    CrashActions {
+    AddedActions {
         definitions: printer.definitions,
         steps,
         fairness,

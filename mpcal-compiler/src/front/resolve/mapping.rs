@@ -44,6 +44,8 @@ enum Actual<'e> {
     Ref(Option<VariableId>),
     /// The expression that is passed to a value parameter, or `None` in the template itself.
     Value(Option<&'e ast::Expr>),
+    /// The [outcomes](super::outcomes) of a call, which unlike a written argument read `$variable`.
+    Outcomes(&'e ast::Expr),
 }
 
 impl ModelBuilder<'_, '_> {
@@ -148,7 +150,10 @@ impl ModelBuilder<'_, '_> {
                     Actual::Ref(global) => self
                         .scope
                         .push((parameter.name.text, ScopeEntry::Shared(global))),
-                    Actual::Value(value) => values.push((self.bind(&parameter.name), value)),
+                    Actual::Value(value) => values.push((self.bind(&parameter.name), value, None)),
+                    Actual::Outcomes(value) => {
+                        values.push((self.bind(&parameter.name), Some(value), Some(side)))
+                    }
                 }
             }
             (self.in_mapping, self.macros.in_standard) = (Some(side), standard);
@@ -160,10 +165,12 @@ impl ModelBuilder<'_, '_> {
                     .for_each(|bound| bound.span = via);
                 stmt::relocate(&mut body, via);
             }
-            for (bound, value) in values.into_iter().rev() {
-                let Some(value) = value.map(|value| self.macro_argument(value)) else {
-                    continue;
-                };
+            for (bound, value, side) in values.into_iter().rev() {
+                let Some(value) = value else { continue };
+                self.in_mapping = side;
+                let value = self.macro_argument(value);
+                self.in_mapping = None;
+
                 let mut is_used = false;
                 let is_bound = |e: &Expr| matches!(e.kind, ExprKind::Bound(b) if b == bound);
                 stmt::each_expr_inside(&body, &mut |e| is_used |= e.any(&mut |e| is_bound(e)));
@@ -256,7 +263,8 @@ impl ModelBuilder<'_, '_> {
         };
         let m = self.macros.declarations[found].clone();
         let template = self.model.mapping_macros[found].clone();
-        let actuals = self.actuals(&m, template.standard, mapping, mapped)?;
+        let outcomes;
+        let mut actuals = self.actuals(&m, template.standard, mapping, mapped)?;
         if !template.is_template {
             return Some(template.declaration);
         }
@@ -276,6 +284,15 @@ impl ModelBuilder<'_, '_> {
             start: via.span.start,
             end: mapping.span.end,
         };
+        if let Some(standard) = template.standard.filter(|it| it.row().has_world) {
+            // The actions in which calls land use the operators of this module.
+            if !self.extends("TLC") {
+                self.report_module_of_standard((standard, clause), "TLC");
+            }
+            outcomes = self.outcomes(mapping)?;
+            actuals.pop();
+            actuals.push(Actual::Outcomes(&outcomes));
+        }
         let (mut read, write) = self.bodies(
             &m,
             &actuals,

@@ -9,6 +9,7 @@ use crate::base::symbol::Symbol;
 use crate::ir::alpha_rename::AlphaRenamer;
 use crate::ir::normal::{MappingBody, Step};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, VariableId};
+use crate::ir::scenario::ACCESS_KEY;
 
 /// A model under construction.
 pub(super) struct Builder<'m> {
@@ -40,6 +41,19 @@ impl Builder<'_> {
             .iter()
             .map(|bound| self.expr(ExprKind::Bound(*bound)))
             .collect()
+    }
+
+    /// Returns `<<process, indices…>>` for the current access of a mapping macro.
+    pub(super) fn access_key(&mut self, process: Expr, index_count: usize) -> Expr {
+        let mut parts = vec![process];
+
+        // In the full key of an access, the indices follow the variable's name and `self`.
+        for position in (3..).take(index_count) {
+            let access = self.expr(ExprKind::Opaque("key".into(), ACCESS_KEY));
+            let position = self.expr(ExprKind::Int(position));
+            parts.push(self.index(access, position));
+        }
+        self.expr(ExprKind::Tuple(parts))
     }
 
     pub(super) fn bound(&mut self, name: &str) -> BoundId {

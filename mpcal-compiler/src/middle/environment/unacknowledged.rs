@@ -12,7 +12,7 @@ use super::builder::Builder;
 use crate::base::operators::Op;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{Binding, Expr, ExprKind, MappingMacroId, VariableId};
-use crate::ir::scenario::{ACCESS_KEY, Scenario};
+use crate::ir::scenario::Scenario;
 use crate::ir::storage::{Delivery, ProcessStorage};
 
 /// Declares the table of each link that can repeat messages, and makes the link's macros maintain it. Returns the tables
@@ -79,7 +79,7 @@ fn record_reads(
     let (position, sender) = choice.expect("a read of a link chooses a sender");
 
     let sender = builder.expr(ExprKind::Bound(sender));
-    let key = queue_key(builder, sender.clone(), index_count);
+    let key = builder.access_key(sender.clone(), index_count);
     let inbox = builder.expr(ExprKind::MappedVariable);
     let queue = builder.index(inbox, sender);
     let message = builder.apply(Op::Head, vec![queue]);
@@ -122,7 +122,7 @@ fn acknowledge_when_full(
 
     for (position, capacity) in capacities {
         let sender = builder.expr(ExprKind::SelfId);
-        let key = queue_key(builder, sender.clone(), index_count);
+        let key = builder.access_key(sender.clone(), index_count);
         let entries = builder.expr(ExprKind::Variable(table));
         let read = builder.index(entries.clone(), key.clone());
 
@@ -186,19 +186,6 @@ fn set_entry(builder: &mut Builder<'_>, table: VariableId, key: Expr, value: Exp
     let entry = conditional(builder, is_changed, value, unchanged);
     let updated = builder.expr(ExprKind::Function(vec![binding], Box::new(entry)));
     builder.assign(table, updated)
-}
-
-/// Returns `<<sender, indices…>>` for the current access.
-fn queue_key(builder: &mut Builder<'_>, sender: Expr, index_count: usize) -> Expr {
-    let mut parts = vec![sender];
-
-    // In the key of an access, the indices follow the variable's name and `self`.
-    for position in 3..3 + index_count {
-        let access = builder.expr(ExprKind::Opaque("key".into(), ACCESS_KEY));
-        let position = number(builder, position);
-        parts.push(builder.index(access, position));
-    }
-    builder.expr(ExprKind::Tuple(parts))
 }
 
 /// Returns `IF key \in DOMAIN function THEN value ELSE <<>>`.

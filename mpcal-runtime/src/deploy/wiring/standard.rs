@@ -23,6 +23,7 @@ macro_rules! erased_claims {
 
 erased_claims!(ReliableLink BoundedLink DurableLink LossyLink ReorderingLink Broadcast LossyBroadcast);
 erased_claims!(Batch LossyBatch);
+erased_claims!(Effect);
 erased_claims!(Timer Timeout FailureDetector Lease LeaseGrant Requests Replies Call Crash MessageSet);
 
 /// The closure of a `call_` method, as a function that creates a node's service.

@@ -3,6 +3,7 @@
 use super::{CrashPrinter, Instance, function, union, union_over};
 use crate::back::pluscal::pretty::{Doc, conditional, doc, hang};
 use crate::back::tla::formula::TlaFormula;
+use crate::ir::effects::EffectTables;
 use crate::ir::resolved::VariableId;
 use crate::ir::standard::Kind;
 use crate::ir::storage::ParameterStorage;
@@ -17,9 +18,15 @@ impl CrashPrinter<'_> {
         }
         self.end_logged_calls();
 
+        let mut tables = model.environment.held.clone();
+        for effect in &model.environment.effects {
+            self.orphan_calls(effect);
+            tables.extend([effect.pending, effect.results]);
+        }
+
         let [node, key] = ["node", "key"].map(|wanted| self.name(wanted));
-        for table in &model.environment.held {
-            let table = self.variable(*table);
+        for table in tables {
+            let table = self.variable(table);
             let kept =
                 format!("{key} \\in {{{key} \\in DOMAIN {table} : {key}[1] \\notin {node}}}");
             self.assign(table, function(&kept, format!("{table}[{key}]")));
@@ -136,6 +143,25 @@ impl CrashPrinter<'_> {
             name,
             calls.map(function(&callers, format!("{}[self]", calls.entry))),
         );
+    }
+
+    /// Makes orphans of the node's calls that have not landed. Their requests may have left the node, even if it logs them.
+    fn orphan_calls(&mut self, effect: &EffectTables) {
+        let [node, key, other, orphan] =
+            ["node", "key", "other", "orphan"].map(|wanted| self.name(wanted));
+        let [pending, orphans] = [effect.pending, effect.orphans].map(|id| self.variable(id));
+        let lost = format!("{{{key} \\in DOMAIN {pending} : {key}[1] \\in {node}}}");
+
+        let has_two_calls = hang(
+            format!("\\E {key}, {other} \\in {lost} :"),
+            format!("{key} # {other} /\\ {{{pending}[{key}], {pending}[{other}]}} = {{{orphan}}}"),
+        );
+        let is_repeated = hang(format!("{orphan} \\in DOMAIN {orphans} \\/"), has_two_calls);
+        let added = function(
+            format!("{orphan} \\in {{{pending}[{key}] : {key} \\in {lost}}}"),
+            conditional(&[(is_repeated, "2")], "1"),
+        );
+        self.assign(orphans, doc![added, " @@ ", orphans]);
     }
 
     /// Marks the pending calls of the processes that log them, whose result is now `"failed"`.

@@ -1,13 +1,13 @@
-//! The text around the output of `pcal.trans` that adds crashes to it.
+//! The text around the output of `pcal.trans` that adds crashes and the landings of effects to it.
 //!
 //! No PlusCal process can change the label of another, and TLA+ cannot redefine `Next`. The output of `pcal.trans`
-//! therefore goes into a nested module. The outer module takes its actions, and defines `Next` and `Spec` with crashes,
-//! so a configuration needs no change.
+//! therefore goes into a nested module. The outer module takes its actions, and defines `Next` and `Spec` with the
+//! added actions, so a configuration needs no change.
 
-use super::{Crashes, actions, free_name};
+use super::{Crashes, free_name};
 use crate::back::pluscal::control_flow::pc_varies;
 use crate::back::pluscal::lower::TargetLanguage;
-use crate::back::tla::{Translator, definitions, with_default_constant};
+use crate::back::tla::{AddedActions, Translator, definitions, with_default_constant};
 use crate::base::diagnostic::Diagnostics;
 use crate::base::source::{MappedText, Sources};
 use crate::ir::trees::Trees;
@@ -20,7 +20,7 @@ pub(crate) fn wrapper(
     file: &File,
     modules: &[Module],
     Trees { model, normal }: &Trees,
-    crashes: &Crashes<'_>,
+    crashes: Option<&Crashes<'_>>,
     out: &mut Diagnostics,
 ) -> Option<[String; 2]> {
     let (lowered, scope) = crate::back::pluscal::prepare(
@@ -40,15 +40,15 @@ pub(crate) fn wrapper(
 
     // `pcal.trans` has its own rule for omitting a constant `pc`, and the instance needs every variable that it declares.
     translator.require_pc();
-    let crashes = actions(&translator, &scope, crashes, out);
+    let added = AddedActions::new(&translator, &scope, model, crashes, out);
 
     let mut text = translator.declarations();
     text.append(translator.initial());
-    text.append(crashes.definitions);
+    text.append(added.definitions);
     text.push_str(&format!("\n{instance} == INSTANCE {module}\n"));
     text.append(imported_actions(&translator, &instance));
-    text.append(translator.next(crashes.steps));
-    text.append(translator.specification(model.is_fair, crashes.fairness));
+    text.append(translator.next(added.steps));
+    text.append(translator.specification(model.is_fair, added.fairness));
 
     let after = format!("====\n\n{}", with_default_constant(text).text);
     (!out.has_errors()).then(|| [format!("---- MODULE {module} ----\n"), after])
