@@ -10,12 +10,16 @@
 //!
 //! A variable with a mapping macro does not exist on the nodes, because a real resource takes its place. If all its
 //! macros are standard ones, the module `ghost` derives its value from the reads and writes of each step. Other such
-//! variables cannot be observed. The observer tracks which variables each predicate reads, and fails the run with
+//! variables cannot be observed, nor can the world of an `Effect`. The module `history_variables` computes the variables
+//! that nodes leave out.
+//!
+//! The observer tracks which variables each predicate reads, and fails the run with
 //! `Failure::Unchecked` if one of them is unobservable. A predicate therefore never passes on the basis of values that
 //! the nodes did not supply.
 
 mod ghost;
 mod history;
+mod history_variables;
 mod initial;
 mod link;
 mod lost_disk;
@@ -96,7 +100,7 @@ struct Observer {
     /// Every variable that a predicate has read during the run. At the end of the run, each must have been supplied by
     /// some node. The map's value is the index of the first predicate that read the variable, for the error message.
     accessed: BTreeMap<ObservedVariable, usize>,
-    /// The variables behind standard mapping macros. Their values are copied into `state` at each step.
+    /// The history variables and those behind standard mapping macros. Their values are copied into `state` at each step.
     ghosts: Ghosts,
     /// The reads and writes of the step that is being reported.
     effects: StepEffects,
@@ -193,13 +197,25 @@ impl Observer {
             .cloned()
             .ok_or("the model has no initial state")?;
         let mut hidden = BTreeMap::new();
-        for at in shared.program.history_globals() {
-            let why = "is a history variable, and no node computes it: check this property with `mpcal-build trace check`, \
-                       and remove it from the simulation's configuration";
+        for at in shared.program.world_globals() {
+            let why = "is the world of an `Effect`, and a simulation does not show when a call lands: remove the property \
+                       from the simulation's configuration, and check the simulated service in Rust";
             hidden.insert(ObservedVariable::Global(at), why.to_owned());
         }
 
         let mut ghosts = Vec::new();
+        for at in shared.program.history_globals() {
+            let variable = ObservedVariable::Global(at);
+            if states
+                .iter()
+                .all(|other| other.globals[at] == state.globals[at])
+            {
+                ghosts.push(variable);
+            } else {
+                let why = "is a history variable with several initial values, and no node chooses one: give it a single value";
+                hidden.insert(variable, why.to_owned());
+            }
+        }
         for (n, process) in state.processes.iter().enumerate() {
             for parameter in shared
                 .program
@@ -402,11 +418,15 @@ impl Observer {
             unflushed,
             ..
         } = std::mem::take(&mut self.effects);
+        let has_history = self.shared.program.history_globals().next().is_some();
+        let before = has_history.then(|| self.state.clone());
         self.update(n, archetype);
 
+        let step = before.map(|before| self.observed_step(n, before, archetype, &accesses));
         let operations = accesses
             .into_iter()
             .filter_map(|access| self.operation(n, access))
+            .chain(step.map(|step| Operation::Step(Box::new(step))))
             .collect();
         self.ghosts.apply(node, operations, unflushed);
         self.update_ghosts();
@@ -464,8 +484,15 @@ impl Observer {
     /// Returns the reason why the value of a ghost variable may be wrong: a process that accesses it was not observed.
     fn missing_process(&self, variable: ObservedVariable) -> Option<String> {
         let uses = |n: usize| {
-            self.standard_parameters(n)
-                .any(|(parameter, _)| ObservedVariable::behind(&parameter, n) == variable)
+            let mut history = self
+                .shared
+                .program
+                .history_of(&self.shared.first[n])
+                .into_iter();
+            history.any(|at| ObservedVariable::Global(at) == variable)
+                || self
+                    .standard_parameters(n)
+                    .any(|(parameter, _)| ObservedVariable::behind(&parameter, n) == variable)
         };
         let missing =
             (0..self.state.processes.len()).find(|n| !self.nodes.contains_key(n) && uses(*n))?;
@@ -745,6 +772,11 @@ impl Observe for Observer {
                     indices,
                     access,
                 }));
+            }
+        }
+        for operation in &operations {
+            if let Operation::Access(crash) = operation {
+                self.hide_history_of_crash(crash.process, &crash.access);
             }
         }
         self.ghosts.apply(node, operations, Vec::new());

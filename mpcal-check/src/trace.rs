@@ -80,6 +80,7 @@ mod rollback;
 mod schedule;
 mod search;
 mod unchecked;
+mod worlds;
 
 pub use self::recording::{BlockedStep, ProcessLog, Recording, Step};
 use self::search::{HEURISTICS, Outcome, Problem, TraceSearch};
@@ -140,12 +141,12 @@ pub struct Validation {
     /// The step that sent and the step that received each message. A log without causality is paired by equal values.
     /// The list is empty unless [`ValidationOptions::behaviour`] is set.
     pub messages: Vec<(StepId, StepId)>,
-    /// Descriptions of the recorded accesses and restarts that the matching behaviour leaves unchecked.
+    /// Descriptions of the recorded accesses, restarts and invariants that the matching behaviour leaves unchecked.
     pub unchecked: Vec<String>,
 }
 
 /// The point at which a recording diverges from the model: the furthest state that trace validation reached.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Divergence {
     /// The number of recorded steps in the longest prefix that matches the model.
     pub explained: usize,
@@ -278,6 +279,7 @@ pub fn validate_run(
             let remark = "the restarts, which lose only what the model's own steps reset";
             validation.unchecked.push(remark.to_owned());
         }
+        worlds::qualify(model, recording, &mut validation);
         Ok(validation)
     };
 

@@ -1,4 +1,5 @@
-//! Ghost state: the values of the variables behind the standard mapping macros.
+//! Ghost state: the values of the variables behind the standard mapping macros, and of the
+//! [history variables](super::history_variables).
 //!
 //! A resource replaces such a variable on the nodes, so no node holds its value. The observer keeps the value instead.
 //! The interpreter replays each committed read and write on the macro's own text, and executes the [`CrashEffect`] of a
@@ -19,6 +20,7 @@ use mpcal_values::operators::value_index_mut;
 use mpcal_values::steps::Access;
 use mpcal_values::{Data, Function, Seq, Value};
 
+use super::history_variables::ObservedStep;
 use super::link::{self, Delivery, Explanation};
 use super::{ObservedVariable, function, shortened};
 use crate::engine::context::ModelContext;
@@ -53,6 +55,8 @@ struct Ghost {
 /// An event that changes ghost variables.
 pub(super) enum Operation {
     Access(MappedAccess),
+    /// A step in a model with history variables.
+    Step(Box<ObservedStep>),
     /// The restart after a crash of the processes with these indices.
     Restart(Vec<usize>),
     /// The restart without its disk of the node that runs the processes with these indices.
@@ -78,6 +82,17 @@ struct JournalEntry {
     /// `true` if a crash has lost one of those records.
     is_lost: bool,
     before: BTreeMap<ObservedVariable, Ghost>,
+}
+
+impl JournalEntry {
+    fn step(&mut self) -> Option<&mut ObservedStep> {
+        self.operations
+            .iter_mut()
+            .find_map(|operation| match operation {
+                Operation::Step(step) => Some(&mut **step),
+                Operation::Access(_) | Operation::Restart(_) | Operation::LoseDisk(_) => None,
+            })
+    }
 }
 
 impl Ghosts {
@@ -160,6 +175,7 @@ impl Ghosts {
         for operation in &operations {
             match operation {
                 Operation::Access(access) => self.access(access),
+                Operation::Step(step) => self.update_history(step),
                 Operation::Restart(processes) => self.restart(processes),
                 Operation::LoseDisk(processes) => self.lose_disk(processes),
             }
@@ -215,8 +231,23 @@ impl Ghosts {
         let Some(first) = self.journal.iter().position(is_undone) else {
             return;
         };
-        let later = self.journal.split_off(first);
+        let mut later = Vec::from(self.journal.split_off(first));
         self.variables = later[0].before.clone();
+
+        // The latest change is reverted first, so that a variable ends with its oldest value.
+        for position in (0..later.len()).rev() {
+            let (earlier, following) = later.split_at_mut(position + 1);
+            let entry = &mut earlier[position];
+            if is_undone(entry)
+                && let Some(undone) = entry.step()
+            {
+                let survivors = following.iter_mut().filter(|entry| !is_undone(entry));
+                survivors
+                    .filter_map(JournalEntry::step)
+                    .for_each(|step| step.revert(undone));
+            }
+        }
+
         for entry in later.into_iter().filter(|entry| !is_undone(entry)) {
             let length = self.journal.len();
             self.apply(&entry.node, entry.operations, entry.unflushed);
@@ -256,6 +287,36 @@ impl Ghosts {
         let on_flag = access.replay(&self.model, &Value::Bool(false), may_fault, None);
         if on_flag.is_empty() {
             ghost.value = Err(why);
+        }
+    }
+
+    fn update_history(&mut self, step: &ObservedStep) {
+        let program = &self.model.program;
+        if !program.may_write_history(&step.process) {
+            return;
+        }
+
+        let value = |at| {
+            self.variables
+                .get(&ObservedVariable::Global(at))?
+                .value
+                .as_ref()
+                .ok()
+        };
+        let before: Vec<_> = program
+            .history_globals()
+            .map(|at| (at, value(at)))
+            .collect();
+        let after = step.history_after(&self.model, &before);
+
+        for (position, at) in program.history_of(&step.process).into_iter().enumerate() {
+            let ghost = self.variables.get_mut(&ObservedVariable::Global(at));
+            if let Some(ghost) = ghost.filter(|ghost| ghost.value.is_ok()) {
+                ghost.value = after
+                    .as_ref()
+                    .map(|values| values[position].clone())
+                    .map_err(Clone::clone);
+            }
         }
     }
 

@@ -204,8 +204,12 @@ impl Monitor {
             .unwrap_or(&self.checked.program);
         let budgets = self.budgets(process);
         let mut assumed = self.assume_worst(process, down, &mut state);
+        let worlds = program.world_globals();
         for budget in &budgets {
-            budget.set(&mut state, Value::Int(1));
+            // The results of an effect on its initial world serve as samples, like those of a `Call`.
+            if !matches!(budget, ObservedVariable::Global(at) if worlds.contains(at)) {
+                budget.set(&mut state, Value::Int(1));
+            }
             assumed.insert(*budget);
         }
 

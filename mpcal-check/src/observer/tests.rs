@@ -422,47 +422,115 @@ fn a_lost_disk_has_the_effects_of_a_crash() {
         .expect(EMPTY);
 }
 
-#[test]
-fn only_a_property_that_reads_a_history_variable_is_refused() {
-    let text = r"---- MODULE m ----
+/// Returns the observer's verdict on `invariant` after one step of a process with `body`, which ends with `last = 1`.
+fn observe_history(body: &str, invariant: &str) -> String {
+    let text = format!(
+        r"---- MODULE m ----
         EXTENDS Naturals
-        (* --mpcal M {
-          archetype Watcher(ref level, ref seen) { watch: seen := seen \cup {level}; }
+        (* --mpcal M {{
+          archetype Watcher(ref level, ref seen) variables last = 0; {{ watch: {body} }}
           variables level = 0,
             \* @history: unstored;
-            seen = {};
+            seen = {{}};
           process (watcher = 1) == instance Watcher(ref level, ref seen);
-        } *)
-        Low == level = 0
-        Unseen == 1 \notin seen
-        ====";
+        }} *)
+        Invariant == {invariant}
+        ===="
+    );
+    let options = Options {
+        configuration: Some(Source::new("m.cfg", "INVARIANT Invariant")),
+        ..Options::default()
+    };
+    let compilation = Compilation::new(Source::new("m.tla", text), &|_| None, options);
 
-    // The node has neither parameter, and that must not hide `level`, which another node may supply.
-    let watcher = Inspection {
+    let watcher = |label, last| Inspection {
         name: "Watcher",
         process: Value::Int(1),
-        label: "Done",
-        variables: Vec::new(),
+        label,
+        variables: vec![("last", Value::Int(last))],
         parameters: Vec::new(),
     };
-    let observe = |invariant: &str| {
-        let options = Options {
-            configuration: Some(Source::new("m.cfg", format!("INVARIANT {invariant}"))),
-            ..Options::default()
-        };
-        let compilation = Compilation::new(Source::new("m.tla", text), &|_| None, options);
+    let mut observer = Interpreted::new(&compilation).unwrap().observer();
+    observer.start("node", &watcher("watch", 0)).unwrap();
+    let outcome = observer.step("node", &watcher("Done", 1));
+    outcome.map_or_else(|failure| failure.to_string(), |()| "holds".to_owned())
+}
 
-        let mut observer = Interpreted::new(&compilation).unwrap().observer();
-        observer.start("node", &watcher)?;
-        observer.step("node", &watcher)
+#[test]
+fn a_history_variable_follows_the_choice_that_the_node_made() {
+    let body = r"with (x \in 1..3) { last := x; seen := seen \cup {x + level}; };";
+    assert_eq!(observe_history(body, "seen = {1}"), "holds");
+
+    let violation = observe_history(body, "seen = {}");
+    assert!(violation.contains("seen = {1}"), "{violation}");
+}
+
+#[test]
+fn a_history_variable_is_unknown_after_a_step_that_does_not_determine_it() {
+    for (body, reason) in [
+        (
+            r"with (x \in 1..3) { last := 1; seen := {x + level}; };",
+            "a choice that only a history variable shows",
+        ),
+        (
+            "last := 2; seen := {level};",
+            "which the model does not allow",
+        ),
+    ] {
+        let refusal = observe_history(body, "seen # {}");
+        assert!(
+            refusal.contains("Invariant reads seen") && refusal.contains(reason),
+            "{refusal}"
+        );
+
+        // The node has neither parameter, and that must not hide `level`, which another node may supply.
+        assert_eq!(observe_history(body, "level = 0"), "holds");
+    }
+}
+
+#[test]
+fn a_procedure_assigns_a_history_variable() {
+    let text = r"---- MODULE m ----
+        (* --mpcal M {
+          procedure Note(ref notes, entry) { note: notes := {entry}; return; }
+          archetype Writer(ref seen) { write: call Note(ref seen, 7); }
+          variables
+            \* @history: unstored;
+            seen = {};
+          process (writer = 1) == instance Writer(ref seen);
+        } *)
+        Unseen == seen = {}
+        ====";
+    let options = Options {
+        configuration: Some(Source::new(
+            "m.cfg",
+            "CONSTANT defaultInitValue = defaultInitValue INVARIANT Unseen",
+        )),
+        ..Options::default()
+    };
+    let compilation = Compilation::new(Source::new("m.tla", text), &|_| None, options);
+
+    let frame = Value::record([
+        ("entry", Value::Int(7)),
+        ("pc", Value::Str("Done".into())),
+        ("procedure", Value::Str("Note".into())),
+    ]);
+    let writer = |label, frames: &[Value]| Inspection {
+        name: "Writer",
+        process: Value::Int(1),
+        label,
+        variables: vec![("stack", Value::Seq(frames.iter().cloned().collect()))],
+        parameters: Vec::new(),
     };
 
-    observe("Low").unwrap();
-    let refusal = observe("Unseen").unwrap_err().to_string();
-    assert!(
-        refusal.contains("Unseen reads seen, which is a history variable"),
-        "{refusal}"
-    );
+    let mut observer = Interpreted::new(&compilation).unwrap().observer();
+    observer.start("node", &writer("write", &[])).unwrap();
+    observer.step("node", &writer("note", &[frame])).unwrap();
+    let violation = observer
+        .step("node", &writer("Done", &[]))
+        .unwrap_err()
+        .to_string();
+    assert!(violation.contains("seen = {7}"), "{violation}");
 }
 
 #[test]

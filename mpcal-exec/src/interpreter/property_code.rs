@@ -314,6 +314,14 @@ impl Source {
 }
 
 impl PropertyCode {
+    /// Returns the index of the global variable that the evaluator's `variable` stands for, if any.
+    pub(crate) fn global_of(&self, variable: usize) -> Option<usize> {
+        match self.sources[variable] {
+            Source::Global(at) => Some(at),
+            Source::OpaqueSet(_) | Source::Processes { .. } => None,
+        }
+    }
+
     /// Starts a session in which `variables` have their values from `now` and `next`.
     pub(crate) fn load(
         &self,

@@ -726,7 +726,7 @@ impl<'r> EvalContext<'r> {
         }
         // `effects` has checked the macro only for a global variable. A local one runs here, or any logged value
         // would be accepted.
-        if let (Some(value), true) = (&recorded, self.is_global(&target)) {
+        if let (Some(value), true) = (&recorded, self.skips_macro(&target)) {
             return Ok(Ok(value.clone()));
         }
         let body = &self.program.normal.mapping_macros[mapping.index()].read;
@@ -770,7 +770,7 @@ impl<'r> EvalContext<'r> {
         if self
             .match_mapped_access(span, &target, &indices, Some(&value))?
             .is_some()
-            && self.is_global(&target)
+            && self.skips_macro(&target)
         {
             return Ok(());
         }

@@ -256,6 +256,9 @@ impl Interpreted {
             let PredicateKind::State(predicate) = &invariant.kind else {
                 continue;
             };
+            if shared.program.may_read_world(predicate) {
+                continue;
+            }
             let holds = shared.program.evaluate(predicate, &state.view()).holds;
             if !holds.map_err(|fault| shared.evaluation_failure(&invariant.name, &fault))? {
                 return Err(Failure::Invariant(invariant.name.clone()));

@@ -10,13 +10,14 @@ use mpcal_compiler::ir::normal::Step;
 use mpcal_compiler::ir::resolved::MappingMacroId;
 use mpcal_compiler::ir::standard::{Delivery, Kind};
 use mpcal_values::Value;
+use mpcal_values::operators::value_at;
 use mpcal_values::steps::Access;
 
 use super::accesses::ResolvedAccess;
 use super::choices::yields_once;
-use super::crashes::entries_at;
 use super::mismatch::MacroMismatch;
-use crate::interpreter::context::EvalContext;
+use super::worlds::{is_success, without_call};
+use crate::interpreter::context::{EvalContext, part};
 use crate::interpreter::program::{Process, Program, VariableLocation};
 use crate::interpreter::section::PathStop;
 
@@ -283,15 +284,18 @@ impl<'r> EvalContext<'r> {
             return Err(PathStop::Blocked);
         };
 
-        let mut calls = entries_at(self.variable(used.variable)?, &used.indices);
-        calls.remove(&self.process().id);
-        self.assign(
-            Span::default(),
-            used.variable,
-            &used.indices,
-            Value::function(calls),
-        )?;
+        self.end_call(used)?;
         Ok(vec![(at, self.variable(used.variable)?.clone())])
+    }
+
+    /// Removes the process's call from the variable of `used`.
+    fn end_call(&mut self, used: &ResolvedAccess<'r>) -> Result<(), PathStop> {
+        let calls = without_call(
+            self.variable(used.variable)?,
+            &used.indices,
+            &self.process().id,
+        );
+        Ok(self.assign(Span::default(), used.variable, &used.indices, calls)?)
     }
 
     /// Replays one logged read or write on the global variable that it accessed. If a read through a mapping macro
@@ -330,6 +334,16 @@ impl<'r> EvalContext<'r> {
             {
                 self.assign(Span::default(), *variable, indices, stored?)?;
             }
+        } else if self.program.model.world_of(*mapping).is_some()
+            && is_success(&recorded)
+            && value_at(
+                part(self.variable(*variable)?, indices)?,
+                &self.process().id,
+            )
+            .is_ok()
+        {
+            // Calls that no log shows may have changed the world, so the pending call may have any result.
+            self.end_call(used)?;
         } else {
             self.replay_mut().numbering = self.program.numbering(*variable, Some(*mapping));
             let replay = self.replay_mut();

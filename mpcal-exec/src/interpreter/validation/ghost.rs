@@ -21,6 +21,7 @@ use mpcal_values::steps::Access;
 use super::choices::{Solution, solve_steps, yields_once};
 use super::direct::mentions;
 use super::message_sets::messages_after;
+use super::worlds::without_call;
 use crate::interpreter::context::{EvalContext, MappingContext};
 use crate::interpreter::program::{Process, Program};
 use crate::interpreter::section::PathStop;
@@ -70,6 +71,11 @@ impl Program {
         let is_call = self.model.kind_of(mapping) == Some(Kind::Call);
         if is_call && !access.is_write && value_at(before, &process.id).is_err() {
             return vec![before.clone()];
+        }
+
+        // The result of an effect depends on its world, which is unknown.
+        if self.model.world_of(mapping).is_some() && !access.is_write {
+            return vec![without_call(before, &[], &process.id)];
         }
 
         let blocks = &self.normal.mapping_macros[mapping.index()];

@@ -84,6 +84,8 @@ pub(crate) struct StepMatcher<'r> {
     known: Option<&'r [Location]>,
     /// `true` if a path has failed for lack of a value that is unknown in an isolated replay.
     pub(crate) is_undecided: bool,
+    /// `true` for the [step of a simulation](super::history), whose mapping macros never run.
+    is_simulated: bool,
 }
 
 impl<'r> StepMatcher<'r> {
@@ -107,12 +109,22 @@ impl<'r> StepMatcher<'r> {
             spans: Vec::new(),
             known: None,
             is_undecided: false,
+            is_simulated: false,
         }
     }
 
     pub(crate) fn explaining(self) -> Self {
         Self {
             is_explaining: true,
+            ..self
+        }
+    }
+
+    pub(crate) fn simulated(self) -> Self {
+        Self {
+            plain: Vec::new(),
+            variables: Vec::new(),
+            is_simulated: true,
             ..self
         }
     }
@@ -546,14 +558,14 @@ impl<'r> EvalContext<'r> {
         result
     }
 
-    /// Returns `true` if `target`, the variable behind a `ref` parameter, is a global variable. Trace validation needs
-    /// the distinction, because [`Program::effects`] precomputes the results of mapping macros only for global
-    /// variables.
-    pub(crate) fn is_global(&self, target: &Referent) -> bool {
-        matches!(
-            self.program.location(target.variable),
-            VariableLocation::Global(_)
-        )
+    /// Returns `true` if a logged access to `target` takes the place of its mapping macro. In trace validation, the macro
+    /// of a local variable must still run, because [`Program::effects`] checks only those of global variables.
+    pub(crate) fn skips_macro(&self, target: &Referent) -> bool {
+        let is_simulated = self
+            .matcher
+            .as_ref()
+            .is_some_and(|matcher| matcher.is_simulated);
+        is_simulated || self.program.global_index(target.variable).is_some()
     }
 
     /// Abandons the current execution path during trace validation, because it contradicts the step that the running

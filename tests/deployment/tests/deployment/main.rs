@@ -10,6 +10,7 @@ mod damaged_files;
 mod diff;
 mod durable_replication;
 mod dynamic_records;
+mod effects;
 mod exits;
 mod frames;
 mod heartbeats;

@@ -48,7 +48,7 @@ fn bank_model(max_orders: u32, invariants: &str) -> Interpreted {
 }
 
 /// Returns rates with which ten seconds see many crashes, some of them next to an `fsync`.
-fn crashes() -> Faults {
+pub(crate) fn crashes() -> Faults {
     Faults::default()
         .with_during(10 * SECOND)
         .with_power_losses(20.0)
