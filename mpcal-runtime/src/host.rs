@@ -44,10 +44,8 @@ use std::time::{Duration, SystemTime};
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
-#[cfg(feature = "swim")]
-pub(crate) use self::clock::time_of_day;
 pub use self::clock::{Sleep, TimedOut, now, sleep, timeout};
-pub(crate) use self::clock::{after, later, sleep_until, timeout_at};
+pub(crate) use self::clock::{after, later, sleep_until, time_of_day, timeout_at};
 pub use self::datagram::{DatagramSocket, Datagrams};
 pub(crate) use self::disk::read_to_string;
 pub use self::disk::{Access, Disk, DiskFile, disk};
@@ -84,7 +82,7 @@ pub trait Host: Send + Sync + 'static {
     /// The result may be slightly later than the exact time.
     fn runtime_clock(&self, at: Instant) -> Instant;
 
-    /// Returns the wall-clock time. It is used for display only, and no guarantee depends on it.
+    /// Returns the wall-clock time, which a model reads through `Now`. It may jump in either direction.
     fn time_of_day(&self) -> SystemTime;
 
     /// Decides if a task of the node may run. The runtime calls this method before each poll of a task.

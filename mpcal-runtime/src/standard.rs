@@ -12,6 +12,7 @@
 //! | [`MessageSet`] | the one that a generated node opens |
 //! | [`Batch`], [`LossyBatch`] | [`BatchSender`], from the link's resource |
 //! | [`Timer`], [`Timeout`] | [`Countdown`]; in tests, [`ManualTimer`] |
+//! | [`Now`] | [`WallClock`] |
 //! | [`FailureDetector`] | [`resource::FailureDetector`] |
 //! | [`Lease`], [`LeaseGrant`] | [`HolderTimer`], [`GrantorTimer`] |
 //! | [`Requests`], [`Replies`] | the two ends of a [`ClientHandle`]; [`Input`], [`Output`] |
@@ -38,6 +39,7 @@ mod message_set;
 mod own;
 mod timer;
 mod timer_table;
+mod wall_clock;
 
 pub use self::batch::BatchSender;
 pub(crate) use self::call::CallTable;
@@ -54,6 +56,7 @@ pub(crate) use self::message_set::{SetMember, SetView};
 pub use self::own::Own;
 pub use self::timer::Countdown;
 pub(crate) use self::timer_table::TimerTable;
+pub use self::wall_clock::WallClock;
 use crate::resource::{self, Each, Family, Input, Output};
 use crate::txn::mapping::MappingMacro;
 use crate::value::Data;
@@ -99,6 +102,8 @@ markers! {
     Timer, "`Timer` needs `standard::Countdown`";
     /// A timer that fires again and again, and eventually no longer too early.
     Timeout, "`Timeout` needs `standard::Countdown`";
+    /// The current time, which is the same for all reads of one step.
+    Now, "`Now` needs `standard::WallClock`";
     /// A failure detector that eventually suspects every process that stays down.
     FailureDetector, "`FailureDetector` needs `resource::FailureDetector`";
     /// The holder's timer of a lease, which ends before every grantor's timer that started after it.
@@ -132,6 +137,7 @@ impl Timer for Countdown {}
 impl Timeout for Countdown {}
 impl Timer for ManualTimer {}
 impl Timeout for ManualTimer {}
+impl Now for WallClock {}
 impl<K: Data> FailureDetector for resource::FailureDetector<K> {}
 impl Lease for HolderTimer {}
 impl LeaseGrant for GrantorTimer {}

@@ -414,6 +414,27 @@ InTransit(inbox) ==
     }
   }
 
+  \* The current time.
+  \*
+  \* Initial value: `0`, mapped without an index. It never changes, so a check sees one instant.
+  \* Read: yields the instant of the step, in milliseconds since the Unix epoch. A model may copy an instant, add or
+  \* subtract a duration, compare it with `Nil` and write it to a resource. Any other use is the error `instant-use`.
+  \* Write: not allowed.
+  \* Guarantee: all reads of one step yield the same instant. A later step may read an earlier one.
+  \* @contract
+  \*   indices: 0;
+  \*   initial: $variable >= 0;
+  \*   reread: same;
+  \*   crash: keeps;
+  mapping macro Now {
+    read {
+      yield $variable;
+    }
+    write {
+      assert FALSE;
+    }
+  }
+
   \* An eventually perfect failure detector.
   \*
   \* Initial value: `[n \in Nodes |-> FALSE]`, mapped as `down[_]`. `Crash` sets `down[n]` when `n` crashes.

@@ -23,6 +23,8 @@ pub struct Row {
     pub is_view: bool,
     /// `true` if the last two arguments are a world and the operator that [applies a call](super::effects) to it.
     pub(crate) has_world: bool,
+    /// `true` if a read yields an instant, which is a constant in a check and any integer on a node.
+    is_clock: bool,
     /// `true` if the macro's argument limits the messages in transit.
     has_capacity: bool,
     /// `true` if the `read` block chooses among samples, whereas a node may get any value of their type.
@@ -125,6 +127,7 @@ const fn row(kind: Kind, resource: &'static str) -> Row {
         blocking: Blocking::Unknown,
         is_view: false,
         has_world: false,
+        is_clock: false,
         has_capacity: false,
         has_samples: false,
         assumption: None,
@@ -259,6 +262,8 @@ table! {
         ..call("the service acts as {clause} does; a call lands unless it is abandoned, \
                 and at most 2 abandoned calls with equal arguments are in flight")
     },
+    /// The current time.
+    Now: Row { is_clock: true, blocking: Blocking::Never, ..row(Kind::Ordinary, "now") },
 }
 
 impl Standard {
@@ -314,6 +319,12 @@ impl Standard {
         matches!(self.kind(), Kind::Batch(_))
     }
 
+    /// Returns `true` if a read yields the current time.
+    #[must_use]
+    pub fn is_clock(self) -> bool {
+        self.row().is_clock
+    }
+
     /// Returns `true` if the macro chooses the moments at which its process crashes.
     #[must_use]
     pub fn is_crash(self) -> bool {
@@ -331,5 +342,11 @@ impl Model {
     /// Returns the kind of `mapping`, or `None` if it is not a standard macro.
     pub fn kind_of(&self, mapping: MappingMacroId) -> Option<Kind> {
         self.mapping_macros[mapping.index()].kind()
+    }
+
+    /// Returns `true` if a read through `mapping` yields the current time.
+    pub fn is_clock(&self, mapping: MappingMacroId) -> bool {
+        let standard = self.mapping_macros[mapping.index()].standard;
+        standard.is_some_and(Standard::is_clock)
     }
 }

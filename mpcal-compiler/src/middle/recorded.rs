@@ -16,8 +16,10 @@ use std::collections::HashSet;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::history::HistorySlice;
-use crate::ir::normal::{Block, End, Step};
-use crate::ir::resolved::{ArchetypeId, Definition, Expr, ExprKind, Model, OperatorId, VariableId};
+use crate::ir::normal::{Block, End, Normal, Step};
+use crate::ir::resolved::{
+    ArchetypeId, Definition, Expr, ExprKind, MappingMacroId, Model, OperatorId, VariableId,
+};
 use crate::ir::trees::Trees;
 
 /// The TLA+ helper operators for trace validation, which checks a running system's recorded steps against the model.
@@ -57,6 +59,7 @@ RecordedRequests(taken, process, rest, recordedCounts, recordedSet) ==
        ELSE {IF \"requestId\" \\in DOMAIN recordedChoice /\\ (recordedCounts \\/ recordedChoice.requestId = 0)
              THEN [recordedChoice EXCEPT !.requestId = recordedId] ELSE recordedChoice
              : recordedChoice \\in recordedSet}
+RecordedInstant(rest, value) == IF rest.accesses = <<>> THEN value ELSE Head(rest.accesses).value
 RecordedRest(rest) == IF rest.free THEN rest ELSE [rest EXCEPT !.accesses = Tail(@)]
 RecordedTaken(taken, process) ==
   IF RecordedIsFree(taken, process) THEN taken ELSE [taken EXCEPT ![process] = @ + 1]
@@ -146,6 +149,7 @@ pub(crate) fn instrument(trees: &mut Trees) -> Result<HashSet<(String, String)>,
     instrumenter.taken = instrumenter.variable("recordedTaken", "RecordedStart");
     instrumenter.rest = instrumenter.variable("recordedRest", "RecordedNothing");
     instrumenter.renumber_requests(normal);
+    instrumenter.replay_clocks(normal);
 
     let mut mapped = HashSet::new();
     for (n, body) in (0..).zip(&mut normal.archetypes) {
@@ -193,6 +197,18 @@ impl TraceInstrumenter<'_> {
     fn variable(&mut self, name: &str, initial: &str) -> VariableId {
         let initial = self.call(initial, Vec::new());
         self.model.new_global(name.into(), self.span, initial)
+    }
+
+    /// Makes each read of `Now` yield the recorded instant instead of the checker's constant.
+    fn replay_clocks(&mut self, normal: &mut Normal) {
+        for (id, body) in (0..).map(MappingMacroId).zip(&mut normal.mapping_macros) {
+            if let [Step::Yield(instant)] = &mut body.read[..]
+                && self.model.is_clock(id)
+            {
+                let arguments = vec![self.read(self.rest), instant.clone()];
+                *instant = self.call("RecordedInstant", arguments);
+            }
+        }
     }
 
     fn mapped_parameters(&self, archetype: ArchetypeId) -> Vec<VariableId> {

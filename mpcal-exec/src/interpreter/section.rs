@@ -726,7 +726,9 @@ impl<'r> EvalContext<'r> {
         }
         // `effects` has checked the macro only for a global variable. A local one runs here, or any logged value
         // would be accepted.
-        if let (Some(value), true) = (&recorded, self.skips_macro(&target)) {
+        if let Some(value) = &recorded
+            && (self.skips_macro(&target) || self.program.is_clock_reading(mapping, value))
+        {
             return Ok(Ok(value.clone()));
         }
         let body = &self.program.normal.mapping_macros[mapping.index()].read;

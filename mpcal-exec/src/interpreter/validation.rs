@@ -4,6 +4,7 @@
 
 pub(crate) mod accesses;
 pub(crate) mod choices;
+mod clock;
 pub(crate) mod crashes;
 pub(crate) mod direct;
 pub(crate) mod effects;

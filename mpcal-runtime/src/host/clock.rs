@@ -5,9 +5,7 @@
 use std::future::Future;
 use std::pin::Pin;
 use std::task::{Context, Poll};
-use std::time::Duration;
-#[cfg(feature = "swim")]
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use futures_util::TryFutureExt;
 use tokio::task::coop::unconstrained;
@@ -23,8 +21,7 @@ pub fn now() -> Instant {
     with(|host| host.clock(Instant::now()))
 }
 
-/// Returns the wall-clock time, for display only.
-#[cfg(feature = "swim")]
+/// Returns the wall-clock time, which may jump in either direction.
 pub(crate) fn time_of_day() -> SystemTime {
     with(|host| host.time_of_day())
 }

@@ -7,6 +7,7 @@ mod subsets;
 use std::future::poll_fn;
 use std::sync::Arc;
 use std::task::{Context, Poll};
+use std::time::SystemTime;
 
 use mpcal_values::steps::Access;
 use tokio::runtime::Handle;
@@ -59,6 +60,8 @@ pub struct Section {
     ready_sets: ReadySets,
     watch_set: WatchSet,
     prints: Vec<Value>,
+    /// The wall-clock time of the current attempt, once it has been needed.
+    time_of_day: Option<SystemTime>,
     /// The functions to call if the current attempt commits.
     on_commit: Vec<Box<dyn FnOnce() + Send + Sync>>,
     /// The write-ahead log records that must be flushed before the archetype's output may leave the node. They record
@@ -94,6 +97,7 @@ impl Section {
             ready_sets: ReadySets::default(),
             watch_set: WatchSet::default(),
             prints: Vec::new(),
+            time_of_day: None,
             on_commit: Vec::new(),
             barrier: FlushBarrier::default(),
             recorder: None,
@@ -125,6 +129,11 @@ impl Section {
         *self
             .process_hash
             .get_or_insert_with(|| hash_process(&self.process.to_string()))
+    }
+
+    /// Returns the wall-clock time, which stays the same until the current attempt ends.
+    pub(crate) fn time_of_day(&mut self) -> SystemTime {
+        *self.time_of_day.get_or_insert_with(host::time_of_day)
     }
 
     /// Returns `true` if a read of an inbox should choose among the senders, because another attempt has blocked.
@@ -255,6 +264,7 @@ impl Section {
     #[inline]
     fn discard_output(&mut self) {
         self.prints.clear();
+        self.time_of_day = None;
         self.on_commit.clear();
         self.withdraw_from_log();
         self.queue_order = Default::default();
@@ -387,6 +397,7 @@ impl Section {
             return Err(abort);
         }
         self.chooser.committed();
+        self.time_of_day = None;
         self.queue_order = Default::default();
         while let Some(observer) = self.on_commit.pop() {
             observer();

@@ -82,8 +82,16 @@ impl Tla {
             .map(|found| found.constants())
             .unwrap_or_default();
         let constants = with_opaque_values(&constants, &recording);
-        let sets = compilation.model().map(message_sets).unwrap_or_default();
-        let module = module(&following, &sets, &recording).ok_or_else(|| {
+        let mapped_via = |is_wanted| {
+            let parameters = compilation
+                .model()
+                .map(|model| parameters(model, is_wanted));
+            parameters.unwrap_or_default()
+        };
+        let sets = mapped_via(|standard| standard == Standard::MessageSet);
+        let mut integers = short_instants(&recording, &mapped_via(Standard::is_clock));
+        integers.extend(short_request_ids(&recording));
+        let module = module(&following, &sets, &integers, &recording).ok_or_else(|| {
             let help = format!(
                 "add these lines after the comment that contains the model:\n{BEGIN}\n{END}"
             );
@@ -116,21 +124,22 @@ impl Tla {
     }
 }
 
-/// The parameters that are mapped via `MessageSet`, each after the name of its archetype.
-type MessageSets<'m> = BTreeSet<(&'m str, &'m str)>;
+/// The names of some parameters, each after the name of its archetype.
+type Parameters<'m> = BTreeSet<(&'m str, &'m str)>;
 
-fn message_sets(model: &Model) -> MessageSets<'_> {
-    let mut sets = MessageSets::new();
+/// Returns the parameters whose standard macro `is_wanted` accepts.
+fn parameters(model: &Model, is_wanted: fn(Standard) -> bool) -> Parameters<'_> {
+    let mut found = Parameters::new();
     for process in &model.processes {
         let archetype = &model.archetypes[process.archetype.index()];
         for (parameter, mapping) in archetype.parameters.iter().zip(&process.mappings) {
             let standard = mapping.and_then(|id| model.mapping_macros[id.index()].standard);
-            if standard == Some(Standard::MessageSet) {
-                sets.insert((&*archetype.name, &*model.variable(*parameter).name));
+            if standard.is_some_and(is_wanted) {
+                found.insert((&*archetype.name, &*model.variable(*parameter).name));
             }
         }
     }
-    sets
+    found
 }
 
 /// Returns the text of the TLA+ module that validates the trace. The recorded steps are inserted before the
@@ -138,7 +147,8 @@ fn message_sets(model: &Model) -> MessageSets<'_> {
 /// line is missing.
 fn module(
     following: &TraceSpecification,
-    sets: &MessageSets<'_>,
+    sets: &Parameters<'_>,
+    integers: &ShortIntegers,
     recording: &Recording,
 ) -> Option<String> {
     let (before, rest) = following.text.split_once(BEGIN)?;
@@ -149,11 +159,10 @@ fn module(
         .iter()
         .map(|process| process.id.to_string())
         .collect();
-    let request_ids = short_request_ids(recording);
     let steps: Vec<_> = recording
         .processes
         .iter()
-        .map(|process| steps(process, following, sets, &request_ids))
+        .map(|process| steps(process, following, sets, integers))
         .collect();
     let ids = ids.join(", ");
     let steps = steps.join("\n    [] ");
@@ -171,8 +180,8 @@ fn module(
 fn steps(
     process: &ProcessLog,
     following: &TraceSpecification,
-    sets: &MessageSets<'_>,
-    request_ids: &RequestIds,
+    sets: &Parameters<'_>,
+    integers: &ShortIntegers,
 ) -> String {
     let is_mapped = |parameter: &str| {
         following
@@ -198,8 +207,8 @@ fn steps(
         let accesses = accesses.iter().filter(|access| access.is_write || is_mapped(&access.parameter));
         let accesses = accesses.map(|access| {
             let is_write = if access.is_write { "TRUE" } else { "FALSE" };
-            let index = for_tlc(&access.index, request_ids);
-            let value = access.value.as_ref().map(|value| for_tlc(value, request_ids).to_string()).unwrap_or_default();
+            let index = for_tlc(&access.index, integers);
+            let value = access.value.as_ref().map(|value| for_tlc(value, integers).to_string()).unwrap_or_default();
             let numbered = if request_id(access).is_some() { ", numbered |-> TRUE" } else { "" };
             format!(
                 "[parameter |-> {}, write |-> {is_write}, index |-> {index}, value |-> {value}{numbered}]",
@@ -223,7 +232,7 @@ fn with_opaque_values(constants: &str, recording: &Recording) -> String {
         let logged = values
             .iter()
             .filter(|value| opaque::set_of(value) == Some(name.trim()));
-        let logged = logged.map(|value| for_tlc(value, &RequestIds::new()).to_string());
+        let logged = logged.map(|value| for_tlc(value, &ShortIntegers::new()).to_string());
         let all: Vec<_> = Some(samples.to_owned())
             .filter(|samples| !samples.is_empty())
             .into_iter()
@@ -237,8 +246,8 @@ fn with_opaque_values(constants: &str, recording: &Recording) -> String {
         .collect()
 }
 
-/// The replacement of each request id that exceeds TLC's 32-bit integers.
-type RequestIds = BTreeMap<i64, i64>;
+/// The replacement of each request id and each instant that exceeds TLC's 32-bit integers.
+type ShortIntegers = BTreeMap<i64, i64>;
 
 fn request_id(access: &Access) -> Option<i64> {
     let Ok(Value::Int(id)) = access.value.as_ref()?.field("requestId") else {
@@ -248,7 +257,7 @@ fn request_id(access: &Access) -> Option<i64> {
 }
 
 /// Maps the request ids that are too large for TLC to its largest unused integers, in the same order.
-fn short_request_ids(recording: &Recording) -> RequestIds {
+fn short_request_ids(recording: &Recording) -> ShortIntegers {
     let steps = recording
         .processes
         .iter()
@@ -263,13 +272,58 @@ fn short_request_ids(recording: &Recording) -> RequestIds {
     ids.range(max + 1..).rev().copied().zip(unused).collect()
 }
 
-/// Replaces the large request ids inside `value`. An opaque value becomes its name as a string, because TLA+ has no
+/// Maps the instants that are too large for TLC to the time since the first reading of `clocks`. A model only shifts
+/// its instants, so it computes the replacement of each from the replacement of a reading.
+fn short_instants(recording: &Recording, clocks: &Parameters<'_>) -> ShortIntegers {
+    if clocks.is_empty() {
+        return ShortIntegers::new();
+    }
+
+    let mut readings = BTreeSet::new();
+    let mut logged = BTreeSet::new();
+    for process in &recording.processes {
+        for access in process.steps.iter().flat_map(Step::accesses) {
+            let is_reading = clocks.contains(&(&*process.archetype, &*access.parameter));
+            let found = if is_reading {
+                &mut readings
+            } else {
+                &mut logged
+            };
+            if let Some(value) = &access.value {
+                collect_large_integers(value, found);
+            }
+        }
+    }
+
+    let Some(&first) = readings.first() else {
+        return ShortIntegers::new();
+    };
+    let shorten = |instant: &i64| {
+        let elapsed = i32::try_from(instant.checked_sub(first)?).ok()?;
+        Some((*instant, i64::from(elapsed)))
+    };
+    readings.union(&logged).filter_map(shorten).collect()
+}
+
+/// Adds the integers inside `value` that exceed 32 bits to `found`.
+fn collect_large_integers(value: &Value, found: &mut BTreeSet<i64>) {
+    let mut collect = |part: &Value| collect_large_integers(part, found);
+    match value {
+        Value::Int(number) if i32::try_from(*number).is_err() => _ = found.insert(*number),
+        Value::Int(_) | Value::Bool(_) | Value::Str(_) | Value::Model(_) => {}
+        Value::Set(elements) => elements.iter().for_each(collect),
+        Value::Seq(items) => items.iter().for_each(collect),
+        Value::Function(entries) => entries.iter().for_each(|(_, entry)| collect(entry)),
+    }
+}
+
+/// Replaces the large integers inside `value`. An opaque value becomes its name as a string, because TLA+ has no
 /// literal for a model value.
-fn for_tlc(value: &Value, request_ids: &RequestIds) -> Value {
-    let convert = |part: &Value| for_tlc(part, request_ids);
+fn for_tlc(value: &Value, integers: &ShortIntegers) -> Value {
+    let convert = |part: &Value| for_tlc(part, integers);
     match value {
         Value::Model(name) if opaque::set_of(value).is_some() => Value::Str(name.clone()),
-        Value::Int(number) => Value::Int(*request_ids.get(number).unwrap_or(number)),
+        Value::Int(number) => Value::Int(*integers.get(number).unwrap_or(number)),
         Value::Bool(_) | Value::Str(_) | Value::Model(_) => value.clone(),
         Value::Set(elements) => Value::Set(elements.iter().map(convert).collect()),
         Value::Seq(items) => Value::Seq(items.iter().map(convert).collect()),

@@ -344,7 +344,7 @@ impl<'r> EvalContext<'r> {
         {
             // Calls that no log shows may have changed the world, so the pending call may have any result.
             self.end_call(used)?;
-        } else {
+        } else if !self.program.is_clock_reading(*mapping, &recorded) {
             self.replay_mut().numbering = self.program.numbering(*variable, Some(*mapping));
             let replay = self.replay_mut();
             (replay.read, replay.yields_once) = (Some(recorded.clone()), yields_once(&body.read));

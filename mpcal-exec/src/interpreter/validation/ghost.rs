@@ -62,6 +62,10 @@ impl Program {
             return Vec::new();
         };
 
+        if !access.is_write && self.is_clock_reading(mapping, value) {
+            return vec![before.clone()];
+        }
+
         // No property needs a process's view, and the macro's text would enumerate the subsets of the messages.
         if self.model.views_of(mapping).is_some() {
             return Vec::from_iter(messages_after(before, access.is_write, value));

@@ -1,4 +1,4 @@
-//! The default resources of calls, failure detectors and crashes, and the sharing of a resource among parameters.
+//! The default resources of calls, failure detectors, clocks and crashes, and the sharing of a resource among parameters.
 
 use std::any::TypeId;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use crate::deploy::error::{Error, Result};
 use crate::deploy::node::NodeCore;
 use crate::deploy::plan::Plan;
 use crate::resource::Watcher;
-use crate::standard::{self, CallConfig, CallTable, NoCrash, Service};
+use crate::standard::{self, CallConfig, CallTable, NoCrash, Service, WallClock};
 use crate::txn::mapping::MappingMacro;
 use crate::value::{Data, Value};
 
@@ -22,6 +22,7 @@ macro_rules! erased_claims {
 }
 
 erased_claims!(ReliableLink BoundedLink DurableLink LossyLink ReorderingLink Broadcast LossyBroadcast);
+erased_claims!(Now);
 erased_claims!(Batch LossyBatch);
 erased_claims!(Effect);
 erased_claims!(Timer Timeout FailureDetector Lease LeaseGrant Requests Replies Call Crash MessageSet);
@@ -150,6 +151,11 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
             plan.detectors.insert(detector, usage.domain.clone());
         };
         self.bind(survey, open)
+    }
+
+    /// Binds a `Now`.
+    pub fn now(self) -> Result<Erased<I, R, W>> {
+        self.bind(|_, _| {}, |_, _| Ok(adapt(WallClock::new())))
     }
 
     /// Binds a `Crash`.
