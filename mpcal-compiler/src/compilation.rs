@@ -20,6 +20,7 @@ mod contracts;
 mod crash_assumptions;
 mod environment;
 mod inputs;
+mod instants;
 mod meaning;
 mod nodes;
 mod parsing;
@@ -141,6 +142,7 @@ pub struct Compilation {
     node_check: OnceLock<QueryResult<()>>,
     contract_check: OnceLock<QueryResult<()>>,
     filter_check: OnceLock<QueryResult<()>>,
+    instant_check: OnceLock<QueryResult<()>>,
     reply_check: OnceLock<QueryResult<Vec<String>>>,
     origins: OnceLock<QueryResult<Origins>>,
     renamings: OnceLock<QueryResult<Vec<TranslatedItem>>>,
@@ -266,6 +268,7 @@ impl Compilation {
             node_check: OnceLock::new(),
             contract_check: OnceLock::new(),
             filter_check: OnceLock::new(),
+            instant_check: OnceLock::new(),
             reply_check: OnceLock::new(),
             origins: OnceLock::new(),
             renamings: OnceLock::new(),
@@ -306,6 +309,7 @@ impl Compilation {
             self.node_check.get().map(|a| &a.diagnostics),
             self.contract_check.get().map(|a| &a.diagnostics),
             self.filter_check.get().map(|a| &a.diagnostics),
+            self.instant_check.get().map(|a| &a.diagnostics),
             self.reply_check.get().map(|a| &a.diagnostics),
             self.origins.get().map(|a| &a.diagnostics),
             self.renamings.get().map(|a| &a.diagnostics),
@@ -513,6 +517,7 @@ impl Compilation {
     #[must_use]
     pub fn checkable_model(&self) -> Option<&CheckableModel> {
         let find = |out: &mut Diagnostics| {
+            self.check_instants()?;
             let operators = self.configuration()?.checked_operators(out);
             let is_checked = operators
                 .iter()
@@ -661,6 +666,7 @@ impl Compilation {
 
     fn rust_module(&self) -> Option<&crate::back::rust::Module> {
         let find = |out: &mut Diagnostics| {
+            self.check_instants()?;
             let typed = self.typed()?;
             // Hash the model before specialization, because the copies of operators that it makes depend on the mapping
             // macros.
@@ -819,11 +825,14 @@ impl Compilation {
         // Afterwards, no variable is read again while its value is known. This runs after inference, which narrows the
         // type of each separate read by its guards.
         self.share_reads(&model, &mut normal);
-        Some(TypedModel {
+
+        let typed = TypedModel {
             model,
             normal,
             types,
-        })
+        };
+        crate::middle::instants::check_types(&self.sources, &typed, out);
+        Some(typed)
     }
 
     fn share_reads(&self, model: &Model, normal: &mut Normal) {

@@ -14,6 +14,7 @@
 //! `unassigned` adds the checker's assertions that a variable has a value where a node needs one.
 //! `operator_reads` turns the reads of global variables by operators into steps, for `normalize` and `specialize`.
 //! `strictness` finds the lazy names that are always evaluated, for `plan` and the Rust back end.
+//! `instants` checks that no step and no property depends on the value that `Now` yields.
 //! `blockers` finds the elements of a `with` that the runtime may skip.
 //! `recorded` is a separate pass over the normal form that prepares a model for trace validation with TLC.
 
@@ -25,6 +26,7 @@ pub(crate) mod environment;
 pub(crate) mod erase;
 pub(crate) mod fingerprint;
 pub mod infer;
+pub(crate) mod instants;
 pub(crate) mod monomorphize;
 pub(crate) mod normalize;
 pub(crate) mod operator_reads;

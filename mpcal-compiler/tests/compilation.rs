@@ -10,6 +10,8 @@ mod costs;
 mod generated_names;
 #[path = "compilation/inboxes.rs"]
 mod inboxes;
+#[path = "compilation/instants.rs"]
+mod instants;
 #[path = "compilation/named_statements.rs"]
 mod named_statements;
 #[path = "compilation/open_calls.rs"]

@@ -113,7 +113,8 @@ impl Prove {
         let mut compilation = compile(config, &source, configuration.as_ref(), &options);
         let mut deployed = config.clone();
         deployed.scenario.lost_disks = self.lost_disks.into();
-        let deployment = Deployment::check(&self.file, &compilation, &deployed, format)?;
+        let deployment =
+            Deployment::check(&self.file, &compilation, &self.invariant, &deployed, format)?;
         route::show_new(&compilation, &deployment.warnings, format)?;
 
         if self.suggest && format == MessageFormat::Human {

@@ -2,6 +2,7 @@
 
 mod accepted;
 mod dependencies;
+mod instants;
 mod loops;
 mod operator_reads;
 mod overrides;

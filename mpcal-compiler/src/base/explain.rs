@@ -135,6 +135,8 @@ codes! {
         "The arguments of an `import` do not match the constants of its library. Each constant that the imported items use needs a value: either `with Name <- value`, or a constant or definition of the same name in the importing module. The value must take as many arguments as the constant, and must be defined before the `import`. An assumption about an argument may not need a definition below the library's block, which is not imported.",
     ImpossibleLabel = "impossible-label":
         "An invariant or a property compares `pc` with a string that is not a label in the translation. `pc` can never equal that string, so the property may hold vacuously. Either the label is misspelt, or the translation had to rename it, because PlusCal keywords such as `begin` and `end` cannot be labels in PlusCal. `mpcal-build verify` and the other commands that evaluate the configuration's properties report this as an error, or as a warning for a definition that no property uses.",
+    InstantUse = "instant-use":
+        "A step or a property may depend on the value of an instant from `Now`. A check reads a constant, so it would miss the other outcomes. A model may only copy an instant, shift it as in `t + d` or `t - d`, compare it with `Nil`, and write it to a resource. The other fields of its record have no such limit. To act at a time, arm an `Alarm` with `alarm[k] := [at |-> now + ms]`, and wait with `await alarm[k]`.",
     InternalError = "internal-error":
         "This is a bug in the compiler, not a mistake in the model. Please report it, and include the model that triggers it.",
     LabelDuplicate = "label-duplicate":

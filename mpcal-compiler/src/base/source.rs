@@ -410,6 +410,11 @@ impl Sources {
         &self.files[n.max(1) - 1]
     }
 
+    /// Returns `true` if `span` is in the standard library.
+    pub(crate) fn is_bundled(&self, span: Span) -> bool {
+        self.file(span).is_bundled
+    }
+
     /// Returns the text of a span in any of the files.
     #[must_use]
     pub fn slice(&self, span: Span) -> &str {

@@ -40,6 +40,7 @@ impl Compilation {
                     | Code::DroppedReply
                     | Code::EarlyExit
                     | Code::IgnoredAnnotation
+                    | Code::InstantUse
                     | Code::RequestIndex
                     | Code::SplitVariable
                     | Code::UnassignedVariable

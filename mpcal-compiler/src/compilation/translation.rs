@@ -91,6 +91,7 @@ impl Compilation {
     fn mapped_tla(&self) -> Option<&MappedText> {
         let find = |out: &mut Diagnostics| {
             let (file, modules) = self.files()?;
+            self.check_instants()?;
             portability::warn_module_name(self.sources.model(), &file.module, out);
             self.check_renamings();
             self.check_landings(out)?;
@@ -341,6 +342,7 @@ impl Compilation {
 
     fn translate(&self, out: &mut Diagnostics) -> Option<String> {
         let (file, modules) = self.files()?;
+        self.check_instants()?;
         let (trees, _) = self.translated_trees(out)?;
         let translation = self.translate_trees(file, modules, &trees, out)?;
         portability::warn_module_name(self.sources.model(), &file.module, out);

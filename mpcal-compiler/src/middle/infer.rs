@@ -61,6 +61,7 @@ pub(crate) use choose_order::warn_choose_order;
 pub(crate) use collections::is_empty;
 pub(crate) use generate::infer;
 pub(crate) use narrowed_request::warn_narrowed_requests;
+pub(crate) use placeholders::is_placeholder_name;
 pub(crate) use show::{declared_types, show};
 pub(crate) use signature::check_annotation;
 

@@ -5,7 +5,7 @@
 use std::path::Path;
 
 use mpcal_compiler::diagnostic::{Diagnostic, Severity};
-use mpcal_compiler::with_stack;
+use mpcal_compiler::{Compilation, with_stack};
 use mpcal_exec::SpecCompilation;
 
 use crate::Config;
@@ -20,10 +20,12 @@ pub(super) struct Deployment {
 }
 
 impl Deployment {
-    /// Prints the warnings about the model behind `spec`, and fails if one of them is denied.
+    /// Prints the warnings about the model behind `spec`, and fails if one of them is denied. `invariants` are those
+    /// that the command line names.
     pub(super) fn check(
         file: &Path,
         spec: &SpecCompilation,
+        invariants: &[String],
         config: &Config,
         format: MessageFormat,
     ) -> Result<Self, Exit> {
@@ -54,6 +56,8 @@ impl Deployment {
             return Err(Exit::Failure);
         }
 
+        refuse_instant_uses(file, &model, invariants, &config, format)?;
+
         let mut assumptions = spec.configured_assumptions().to_vec();
         assumptions.extend(with_stack(|| proof_assumptions(&model, spec.crash_count())));
         assumptions.extend(with_stack(|| model.unchecked_disks()));
@@ -62,4 +66,30 @@ impl Deployment {
             assumptions,
         })
     }
+}
+
+/// Fails if a lemma depends on the clock, because its proof would hold only for the checker's constant.
+fn refuse_instant_uses(
+    file: &Path,
+    model: &Compilation,
+    invariants: &[String],
+    config: &Config,
+    format: MessageFormat,
+) -> Result<(), Exit> {
+    // A file without a block of its own adds lemmas to the model that it extends.
+    let extended;
+    let model = if model.model().is_some() {
+        model
+    } else {
+        let compilation = config.clone().may_extend(true).compilation(file);
+        extended = compilation.map_err(|error| report::file_error(format, &error))?;
+        &extended
+    };
+
+    let errors = model.instant_uses(invariants);
+    if errors.is_empty() {
+        return Ok(());
+    }
+    report::show(model.sources(), &errors, format);
+    Err(Exit::Failure)
 }

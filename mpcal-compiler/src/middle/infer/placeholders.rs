@@ -41,11 +41,12 @@ pub(super) fn find(model: &Model) -> BTreeSet<Symbol> {
         .chain([Tag::nil()])
         .filter(|tag| matches!(tag, Tag::Model(_)))
         .map(|tag| *tag.text())
-        .filter(|name| is_customary(name) && !is_element(*name))
+        .filter(|name| is_placeholder_name(name) && !is_element(*name))
         .collect()
 }
 
-fn is_customary(name: &str) -> bool {
+/// Returns `true` if `name` is customary for a value that means "no value".
+pub(crate) fn is_placeholder_name(name: &str) -> bool {
     let is_negation = name
         .strip_prefix("No")
         .is_some_and(|noun| noun.starts_with(char::is_uppercase));

@@ -2,6 +2,7 @@
 
 mod backups;
 mod clients;
+mod clock;
 mod cluster_file;
 mod constants;
 #[path = "../../../damage/mod.rs"]
