@@ -28,6 +28,9 @@ const MIN_LENGTH_DIVISOR: u64 = 16;
 /// The shortest time from a measurement or a compaction to the next measurement, unless the log has just become idle.
 const MIN_INTERVAL: Duration = Duration::from_secs(15);
 
+/// The time without a new record after which a log is idle. The gaps between bursts of requests are usually shorter.
+const IDLE_AFTER: Duration = Duration::from_secs(2);
+
 /// The ratio between the elapsed time and the time that measurements may take in the long run.
 const BUDGET_FACTOR: u32 = 200;
 
@@ -50,6 +53,8 @@ struct Schedule {
     is_compacting: bool,
     /// The log's position at the previous tick.
     tick_position: u64,
+    /// The first tick at which the log had that position.
+    unchanged_since: Instant,
     /// The log's position at the start of the last measurement or compaction.
     measured_position: u64,
     /// The end of the last measurement or compaction.
@@ -69,6 +74,7 @@ impl Schedule {
             is_measuring: false,
             is_compacting: false,
             tick_position: 0,
+            unchanged_since: now,
             measured_position: 0,
             measured_at: now,
             last_duration: Duration::ZERO,
@@ -80,7 +86,10 @@ impl Schedule {
     /// Returns `true` if a log of `length` bytes whose last record is at `position` is to be measured now. The caller
     /// must then call [`finish`](Self::finish).
     fn tick(&mut self, length: u64, position: u64, now: Instant) -> bool {
-        let is_idle = std::mem::replace(&mut self.tick_position, position) == position;
+        if std::mem::replace(&mut self.tick_position, position) != position {
+            self.unchanged_since = now;
+        }
+        let is_idle = now >= self.unchanged_since + IDLE_AFTER;
         let is_candidate = length >= self.min_length && position > self.frozen_until;
         if !is_candidate || self.is_measuring || self.is_compacting {
             return false;

@@ -31,14 +31,15 @@ fn measurements(position: fn(u32) -> u32, duration: Duration, has_failed: bool) 
 fn a_log_is_measured_once_it_is_idle_and_otherwise_now_and_then() {
     let ticks = |position| measurements(position, Duration::ZERO, false);
     assert_eq!(ticks(|tick| tick)[..3], [30, 60, 90]);
-    assert_eq!(ticks(|tick| tick.min(5))[..3], [6, 36, 66]);
+    assert_eq!(ticks(|tick| tick.min(5))[..3], [9, 39, 69]);
+    assert_eq!(ticks(|tick| tick / 3)[..3], [30, 60, 90]);
 }
 
 #[test]
 fn measurements_take_a_bounded_share_of_the_time() {
     let count = |position| measurements(position, Duration::from_secs(1), false).len();
     assert!(count(|tick| tick) < 450);
-    assert!(count(|tick| tick / 2) < 450);
+    assert!(count(|tick| tick / 6) < 450);
     assert!(count(|_| 1) < 90);
 }
 
