@@ -2,6 +2,7 @@
 //! specifications. The expected values are those of TLC.
 #![cfg(feature = "cli")]
 
+mod alarms;
 mod contracts;
 mod crashes;
 mod distribute;

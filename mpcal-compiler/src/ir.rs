@@ -27,6 +27,7 @@
 //!
 //! Names are interned and nodes refer to each other by index, so every tree can be sent to another thread.
 
+pub(crate) mod alarms;
 pub mod alpha_rename;
 pub mod contract;
 pub mod effects;

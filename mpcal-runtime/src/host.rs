@@ -82,7 +82,7 @@ pub trait Host: Send + Sync + 'static {
     /// The result may be slightly later than the exact time.
     fn runtime_clock(&self, at: Instant) -> Instant;
 
-    /// Returns the wall-clock time, which a model reads through `Now`. It may jump in either direction.
+    /// Returns the wall-clock time, which `Now` and `Alarm` follow. It may jump in either direction.
     fn time_of_day(&self) -> SystemTime;
 
     /// Decides if a task of the node may run. The runtime calls this method before each poll of a task.

@@ -13,6 +13,7 @@
 //! | [`Batch`], [`LossyBatch`] | [`BatchSender`], from the link's resource |
 //! | [`Timer`], [`Timeout`] | [`Countdown`]; in tests, [`ManualTimer`] |
 //! | [`Now`] | [`WallClock`] |
+//! | [`Alarm`] | [`Alarms`] |
 //! | [`FailureDetector`] | [`resource::FailureDetector`] |
 //! | [`Lease`], [`LeaseGrant`] | [`HolderTimer`], [`GrantorTimer`] |
 //! | [`Requests`], [`Replies`] | the two ends of a [`ClientHandle`]; [`Input`], [`Output`] |
@@ -27,6 +28,7 @@
 //! macro allows each of its finite behaviours *for a large enough budget*. Model checking covers only the runs that
 //! stay within the checked budget.
 
+mod alarm;
 mod batch;
 mod call;
 mod checked;
@@ -41,6 +43,7 @@ mod timer;
 mod timer_table;
 mod wall_clock;
 
+pub use self::alarm::Alarms;
 pub use self::batch::BatchSender;
 pub(crate) use self::call::CallTable;
 pub use self::call::{CallConfig, Caller, Service};
@@ -104,6 +107,8 @@ markers! {
     Timeout, "`Timeout` needs `standard::Countdown`";
     /// The current time, which is the same for all reads of one step.
     Now, "`Now` needs `standard::WallClock`";
+    /// A deadline that survives crashes, and fires once.
+    Alarm, "`Alarm` needs `standard::Alarms`";
     /// A failure detector that eventually suspects every process that stays down.
     FailureDetector, "`FailureDetector` needs `resource::FailureDetector`";
     /// The holder's timer of a lease, which ends before every grantor's timer that started after it.
@@ -138,6 +143,7 @@ impl Timeout for Countdown {}
 impl Timer for ManualTimer {}
 impl Timeout for ManualTimer {}
 impl Now for WallClock {}
+impl<I: Data, W: Data> Alarm for Alarms<I, W> {}
 impl<K: Data> FailureDetector for resource::FailureDetector<K> {}
 impl Lease for HolderTimer {}
 impl LeaseGrant for GrantorTimer {}

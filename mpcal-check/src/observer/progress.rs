@@ -83,7 +83,7 @@ impl ProgressCheck {
 
     /// Waits until all faults have ended, lets the nodes settle for `period`, and watches them for another `period`.
     ///
-    /// `period` must exceed the longest timer and call of the nodes, and both periods count towards the
+    /// `period` must exceed the longest timer, alarm and call of the nodes, and both periods count towards the
     /// [recovery timeout](Simulation::recovery_timeout). The check does not apply to the permanent faults of
     /// [liveness mode](Simulation::liveness).
     ///

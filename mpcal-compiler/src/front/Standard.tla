@@ -435,6 +435,45 @@ InTransit(inbox) ==
     }
   }
 
+  \* A durable deadline, which fires when `IsDue` holds, and too early only within a budget.
+  \*
+  \* A deadline may have passed before it is set, or pass while its node is down. With `TRUE` for `IsDue`, the check
+  \* covers every timing.
+  \*
+  \* Initial value: `{}`, or a function to `{}` if mapped as `alarm[_]`. It is the set of the processes whose alarm is armed.
+  \* Read: yields `TRUE` if the alarm is armed and has fired, and then disarms it. Firing without `IsDue` takes 1 from
+  \* `budget`. Wait for the alarm with `await`.
+  \* Write: `[after |-> milliseconds]` or `[at |-> instant]` arms the alarm, and replaces its deadline. `FALSE` cancels it.
+  \* The compiler passes each of these to the block as a record `[kind |-> ..., time |-> ...]`.
+  \* Guarantee: an armed alarm fires once, even if its node restarts. Alarms may fire in any order.
+  \* @contract
+  \*   indices: 0, 1;
+  \*   initial: $variable = {};
+  \*   write: restart;
+  \*   crash: keeps;
+  mapping macro Alarm(ref budget, IsDue) {
+    read {
+      either {
+        yield FALSE;
+      } or {
+        await self \in $variable;
+        if (~IsDue) {
+          await budget > 0;
+          fault();
+          budget := budget - 1;
+        };
+        hold();
+        $variable := $variable \ {self};
+        yield TRUE;
+      };
+    }
+    write {
+      \* The comparison fails unless the time is a number.
+      assert $value.time <= $value.time;
+      yield IF $value.kind = "cancel" THEN $variable \ {self} ELSE $variable \cup {self};
+    }
+  }
+
   \* An eventually perfect failure detector.
   \*
   \* Initial value: `[n \in Nodes |-> FALSE]`, mapped as `down[_]`. `Crash` sets `down[n]` when `n` crashes.

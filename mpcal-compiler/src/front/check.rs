@@ -3,6 +3,7 @@
 //! The checks take a resolved model, report diagnostics and change nothing. If they report no error, every critical
 //! section is well formed, so normalization cannot fail.
 
+mod alarm;
 mod assigned_before_call;
 mod call_in_one_step;
 mod computed_inbox;
@@ -94,6 +95,7 @@ pub(crate) fn check(block: &Block, model: &Model, rules: Rules, out: &mut Diagno
     seam::check(model, out);
     standard_mapping::check(model, out);
     message_set::check(model, out);
+    alarm::check(model, out);
     if rules.no_multiple_writes {
         multiple_writes::check(model, out);
     }

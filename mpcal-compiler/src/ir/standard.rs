@@ -46,6 +46,8 @@ pub enum Kind {
     Batch(Delivery),
     /// A timer, which all parameters of a process over one variable share.
     Timer,
+    /// A durable deadline, whose settings the compiler checks and rewrites.
+    Alarm,
     FailureDetector,
     LeaseGrant,
     Requests,
@@ -99,6 +101,8 @@ pub enum DomainUse {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum OnCrash {
     RestartLeases,
+    /// Only a crash that loses the disk has an effect.
+    DisarmAlarms,
     ForgetCalls,
     Suspect,
     Recover,
@@ -264,6 +268,13 @@ table! {
     },
     /// The current time.
     Now: Row { is_clock: true, blocking: Blocking::Never, ..row(Kind::Ordinary, "now") },
+    /// A deadline that survives crashes.
+    Alarm: Row {
+        crash: Some(OnCrash::DisarmAlarms),
+        implies_recovery: true,
+        blocking: Blocking::FalseWhilePending,
+        ..row(Kind::Alarm, "alarm")
+    },
 }
 
 impl Standard {

@@ -188,6 +188,7 @@ impl<'m> ProcessStorage<'m> {
 
         match parameter.backing.on_crash() {
             Some(OnCrash::RestartLeases) => true,
+            Some(OnCrash::DisarmAlarms) => self.has_lost_disk,
             Some(OnCrash::ForgetCalls) => !self.recovers(),
             Some(OnCrash::Suspect | OnCrash::Recover) => false,
             None => parameter.backing == Backing::Memory || parameter.is_volatile_resource,
@@ -201,8 +202,8 @@ impl<'m> ProcessStorage<'m> {
             .find(|known| known.parameter == parameter)
     }
 
-    /// Returns `true` if the process is written to recover from a crash: it has durable state, a durable link or a
-    /// `Crash`.
+    /// Returns `true` if the process is written to recover from a crash: it has durable state, a durable link, an
+    /// alarm or a `Crash`.
     ///
     /// Such a process logs its calls, because its state may say after a crash that it still has a result to read.
     pub(crate) fn recovers(&self) -> bool {

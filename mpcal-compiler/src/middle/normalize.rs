@@ -7,7 +7,9 @@
 //! * Blocks of statements (`{ … }`) are flattened into the surrounding list.
 //! * A simultaneous assignment `a || b` binds all its values first, and then assigns them in order.
 //! * A step reads each `MessageSet` at most once, and writes only the messages that it sends.
+//! * The settings of an `Alarm` are records of one type.
 
+mod alarms;
 mod message_sets;
 
 use std::collections::{HashMap, HashSet};
@@ -30,8 +32,15 @@ pub(crate) fn normalize(model: &mut Model, out: &mut Diagnostics) -> Normal {
     let mut archetypes: Vec<_> = model.archetypes.iter().map(|a| a.body.clone()).collect();
     let mut procedures: Vec<_> = model.procedures.iter().map(|p| p.body.clone()).collect();
     let sets = model.set_parameters();
+    let alarms = model.alarm_parameters();
     for body in archetypes.iter_mut().chain(&mut procedures) {
-        message_sets::rewrite_sends(&sets, body);
+        each_write(body, &mut |parameter, value| {
+            if sets.contains(&parameter) {
+                message_sets::keep_sent(parameter, value);
+            } else if alarms.contains(&parameter) {
+                alarms::rewrite_setting(model, value);
+            }
+        });
     }
 
     let blocks = |m: &MappingMacro| {
@@ -69,6 +78,37 @@ pub(crate) fn normalize(model: &mut Model, out: &mut Diagnostics) -> Normal {
     operator_reads::read_initial_values(model);
     operator_reads::record_accesses(model, &normal);
     normal
+}
+
+/// Calls `visit` with the parameter and the value of each assignment to a `ref` parameter.
+fn each_write(statements: &mut [Stmt], visit: &mut dyn FnMut(VariableId, &mut Expr)) {
+    for statement in statements {
+        match &mut statement.kind {
+            StmtKind::Assign(assignments) => {
+                for (target, value) in assignments {
+                    if let Target::Write(parameter, _) = target {
+                        visit(*parameter, value);
+                    }
+                }
+            }
+            StmtKind::If(_, then, otherwise) => {
+                each_write(then, visit);
+                each_write(otherwise, visit);
+            }
+            StmtKind::While(_, body) | StmtKind::With(_, _, _, body) | StmtKind::Block(body) => {
+                each_write(body, visit);
+            }
+            StmtKind::Either(arms) => arms.iter_mut().for_each(|arm| each_write(arm, visit)),
+            StmtKind::Await(_)
+            | StmtKind::Print(_)
+            | StmtKind::Assert(_)
+            | StmtKind::Skip
+            | StmtKind::Return
+            | StmtKind::Goto(..)
+            | StmtKind::Call(..)
+            | StmtKind::Yield(_) => {}
+        }
+    }
 }
 
 struct Normalizer<'s, 'm, 'd> {

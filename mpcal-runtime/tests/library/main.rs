@@ -11,6 +11,7 @@ mod by_hand;
 mod random;
 
 mod accounts;
+mod alarms;
 mod backups;
 mod batches;
 mod conformance;

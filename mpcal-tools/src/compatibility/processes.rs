@@ -78,6 +78,18 @@ pub(super) fn findings(
                 after.span,
             );
         }
+        for alarm in alarms(old, before).difference(&alarms(new, after)) {
+            add(
+                format!(
+                    "`{name}` has no alarm `{alarm}` any more, so a stored deadline never fires"
+                ),
+                format!(
+                    "keep the parameter's name, or upgrade while no alarm is armed and pass `--ignore {name}`"
+                ),
+                Version::New,
+                after.span,
+            );
+        }
     }
     found
 }
@@ -100,11 +112,16 @@ fn is_stored(model: &Model, process: &Process) -> bool {
             .chain(passed)
             .any(|variable| model.variable(*variable).is_durable)
         || maps(Kind::Link(Delivery::Durable))
+        || maps(Kind::Alarm)
         || maps(Kind::Call) && maps(Kind::Crash)
 }
 
 fn calls<'m>(model: &'m Model, process: &'m Process) -> BTreeSet<&'m str> {
     parameters(model, process, Kind::Call).collect()
+}
+
+fn alarms<'m>(model: &'m Model, process: &'m Process) -> BTreeSet<&'m str> {
+    parameters(model, process, Kind::Alarm).collect()
 }
 
 /// Returns the names of the parameters that `process` maps via a macro of `kind`.

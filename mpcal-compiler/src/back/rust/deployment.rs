@@ -625,6 +625,7 @@ impl Emitter<'_> {
             (
                 Kind::Ordinary
                 | Kind::Timer
+                | Kind::Alarm
                 | Kind::FailureDetector
                 | Kind::LeaseGrant
                 | Kind::Crash,

@@ -15,6 +15,7 @@ impl RustNames {
     /// Renames the message types, and the enums that are named after them. `taken` holds the names of all types.
     pub(super) fn rename_messages(&mut self, model: &Model, types: &Types, mut taken: NameSet) {
         let plain = plain_parameters(model);
+        let alarms = model.alarm_parameters();
         let channel = |id: usize, record: &Record| {
             let is_alias = model
                 .annotations
@@ -28,7 +29,7 @@ impl RustNames {
             let mut variables = (0..)
                 .map(VariableId)
                 .zip(&model.variables)
-                .filter(|(v, _)| !plain.contains(v));
+                .filter(|(v, _)| !plain.contains(v) && !alarms.contains(v));
             let carries = |(v, variable): &(VariableId, &Variable)| {
                 let Some(r) = types.refs.get(v) else {
                     return false;

@@ -24,6 +24,8 @@ pub enum CrashEffect {
     ForgetQueues { index_count: usize },
     /// The timers of the node's holders end, and those of its grantors start again.
     RestartLeases { index_count: usize },
+    /// The alarms of the node's processes are no longer armed.
+    DisarmAlarms { index_count: usize },
     /// The pending calls of the processes that start over are removed.
     ForgetCalls { index_count: usize },
     /// The entry of each process on the node is `TRUE` until the node rejoins.
@@ -42,6 +44,7 @@ impl CrashEffect {
             return Some(Self::ForgetViews);
         }
 
+        let has_lost_disk = all.iter().any(|storage| storage.has_lost_disk);
         let users = || ProcessStorage::parameters_over(all, global);
         let own_effects = users().filter_map(|user| {
             let index_count = user.index_count;
@@ -50,6 +53,8 @@ impl CrashEffect {
             // Only a variable with an entry for each process can say which of them are down.
             let effect = match rule {
                 OnCrash::RestartLeases => Self::RestartLeases { index_count },
+                OnCrash::DisarmAlarms if !has_lost_disk => return None,
+                OnCrash::DisarmAlarms => Self::DisarmAlarms { index_count },
                 OnCrash::ForgetCalls => Self::ForgetCalls { index_count },
                 OnCrash::Suspect | OnCrash::Recover if index_count != 1 => return None,
                 OnCrash::Suspect => Self::Suspect,
@@ -66,7 +71,6 @@ impl CrashEffect {
                     is_reliable: delivery == Delivery::Reliable,
                 })
             } else {
-                let has_lost_disk = all.iter().any(|storage| storage.has_lost_disk);
                 has_lost_disk.then_some(Self::ForgetQueues { index_count })
             }
         } else if let Some((_, effect)) = own_effects.min_by_key(|(rule, _)| *rule) {

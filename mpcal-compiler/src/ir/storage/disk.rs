@@ -5,6 +5,7 @@
 use super::{Backing, Delivery, ProcessStorage};
 use crate::ir::contract::CrashRule;
 use crate::ir::resolved::{Initial, MappingMacroId, Model, VariableId};
+use crate::ir::standard::Kind;
 
 impl ProcessStorage<'_> {
     /// Returns the description under which a crash also loses the node's write-ahead log.
@@ -24,7 +25,9 @@ impl ProcessStorage<'_> {
     /// Returns `true` if the model says that the process keeps any state on its node's disk.
     pub(crate) fn uses_disk(&self, model: &Model) -> bool {
         let has_logged_parameter = self.parameters.iter().any(|parameter| {
-            parameter.backing == Backing::Log || parameter.delivery() == Some(Delivery::Durable)
+            parameter.backing == Backing::Log
+                || parameter.backing.kind() == Some(Kind::Alarm)
+                || parameter.delivery() == Some(Delivery::Durable)
         });
         let durable_resources = self.custom_resources(model, Some(CrashRule::Keeps));
 

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use crate::base::source::Span;
 use crate::ir::normal::{Block, End, Jump, Section, Step};
 use crate::ir::resolved::{Argument, ExprKind, Model, VariableId};
+use crate::ir::standard::Kind;
 use crate::ir::storage::{Backing, Delivery, ProcessStorage};
 use crate::middle::infer::TypedModel;
 
@@ -58,8 +59,10 @@ pub(super) fn notes(plan: &TypedModel) -> BTreeMap<Span, String> {
 fn logged_parameters(storage: &ProcessStorage<'_>) -> LoggedParameters {
     let calls = storage.logged_calls().map(|call| (call.parameter, true));
     let others = storage.parameters.iter().filter_map(|parameter| {
-        let is_link = parameter.delivery() == Some(Delivery::Durable);
-        (is_link || parameter.backing == Backing::Log).then_some((parameter.parameter, is_link))
+        let logs_reads = parameter.delivery() == Some(Delivery::Durable)
+            || parameter.backing.kind() == Some(Kind::Alarm);
+        (logs_reads || parameter.backing == Backing::Log)
+            .then_some((parameter.parameter, logs_reads))
     });
     calls.chain(others).collect()
 }

@@ -14,43 +14,10 @@ use crate::ir::message_sets::is_send;
 use crate::ir::normal::{Block, End, Jump, Normal, Step};
 use crate::ir::patterns::builtin;
 use crate::ir::production;
-use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, Stmt, StmtKind, Target, VariableId};
-
-/// Replaces the value of each assignment to one of the `sets` by the messages that it sends.
-pub(super) fn rewrite_sends(sets: &BTreeSet<VariableId>, statements: &mut [Stmt]) {
-    for statement in statements {
-        match &mut statement.kind {
-            StmtKind::Assign(assignments) => {
-                for (target, value) in assignments {
-                    if let Target::Write(set, _) = target
-                        && sets.contains(set)
-                    {
-                        keep_sent(*set, value);
-                    }
-                }
-            }
-            StmtKind::If(_, then, otherwise) => {
-                rewrite_sends(sets, then);
-                rewrite_sends(sets, otherwise);
-            }
-            StmtKind::While(_, body) | StmtKind::With(_, _, _, body) | StmtKind::Block(body) => {
-                rewrite_sends(sets, body);
-            }
-            StmtKind::Either(arms) => arms.iter_mut().for_each(|arm| rewrite_sends(sets, arm)),
-            StmtKind::Await(_)
-            | StmtKind::Print(_)
-            | StmtKind::Assert(_)
-            | StmtKind::Skip
-            | StmtKind::Return
-            | StmtKind::Goto(..)
-            | StmtKind::Call(..)
-            | StmtKind::Yield(_) => {}
-        }
-    }
-}
+use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, VariableId};
 
 /// Removes the old value of `set` from `value`, if that [is a send](is_send).
-fn keep_sent(set: VariableId, value: &mut Expr) {
+pub(super) fn keep_sent(set: VariableId, value: &mut Expr) {
     if !is_send(set, value) {
         return;
     }

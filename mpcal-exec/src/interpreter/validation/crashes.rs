@@ -121,6 +121,9 @@ impl<'p> Crashes<'p> {
                         self.restart_leases(node, global, timers)
                     });
                 }
+                Some(CrashEffect::DisarmAlarms { index_count }) => {
+                    self.disarm_alarms(value, index_count, node);
+                }
                 Some(CrashEffect::ForgetCalls { index_count }) => {
                     update_entries(value, index_count, |_, calls| {
                         for (process, _) in self
@@ -285,6 +288,16 @@ impl<'p> Crashes<'p> {
             for holder in timers.clone().keys() {
                 if let Some(Value::Set(grantors)) = timers.get_mut(&holder) {
                     grantors.insert(self.id(process).clone());
+                }
+            }
+        }
+    }
+
+    fn disarm_alarms(&self, alarms: &mut Value, index_count: usize, node: &[usize]) {
+        for indices in paths(alarms, index_count) {
+            if let Ok(Value::Set(armed)) = indices.iter().try_fold(&mut *alarms, value_index_mut) {
+                for &process in node {
+                    armed.remove(self.id(process));
                 }
             }
         }

@@ -21,6 +21,7 @@ macro_rules! erased_claims {
     )*};
 }
 
+erased_claims!(Alarm);
 erased_claims!(ReliableLink BoundedLink DurableLink LossyLink ReorderingLink Broadcast LossyBroadcast);
 erased_claims!(Now);
 erased_claims!(Batch LossyBatch);

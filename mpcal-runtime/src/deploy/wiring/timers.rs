@@ -1,4 +1,4 @@
-//! The default resources of timers and leases. The parameters of a process that name one variable share their timers.
+//! The default resources of timers, alarms and leases. The parameters of a process that name one variable share their timers.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use crate::deploy::cluster::{ResourceSettings, Settings};
 use crate::deploy::error::Result;
 use crate::deploy::node::{NodeCore, Target};
 use crate::deploy::plan::Plan;
-use crate::standard::{LeaseConfig, TimerTable};
+use crate::standard::{Alarms, LeaseConfig, TimerTable};
 use crate::value::{Data, Value};
 
 /// The default duration of a timer.
@@ -73,6 +73,18 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
             usage
                 .per_process(core, &kind, || TimerTable::<Value>::countdowns(durations))
                 .map(adapt)
+        })
+    }
+
+    /// Binds an `Alarm`.
+    pub fn alarm(self) -> Result<Erased<I, R, W>> {
+        let survey = |usage: &Usage, plan: &mut Plan| {
+            usage.survey_state(plan, true);
+            plan.durable.extend([usage.own_pattern()]);
+        };
+        self.bind(survey, |usage, Start { core, .. }| {
+            let name = core.stored_name(&usage.own_pattern(), Some(&usage.id))?;
+            Ok(adapt(Alarms::<I, W>::new(&core.wal()?, &name)?))
         })
     }
 

@@ -51,6 +51,9 @@ impl CrashPrinter<'_> {
             Some(CrashEffect::RestartLeases { index_count }) => {
                 self.restart_lease_timers(global, index_count);
             }
+            Some(CrashEffect::DisarmAlarms { index_count }) => {
+                self.disarm_alarms(global, index_count);
+            }
             Some(CrashEffect::ForgetCalls { index_count }) => {
                 self.forget_calls(global, index_count);
             }
@@ -117,6 +120,14 @@ impl CrashPrinter<'_> {
                 doc![leases.entry, "[self] \\cup ", grantors],
             )),
         );
+    }
+
+    /// Removes the node's processes from the sets of those with an armed alarm.
+    fn disarm_alarms(&mut self, global: VariableId, index_count: usize) {
+        let name = self.variable(global);
+        let alarms = self.entries(&name, index_count);
+        let others = format!("{} \\ {}", alarms.entry, self.name("node"));
+        self.assign(name, alarms.map(others.into()));
     }
 
     /// Removes the views that the node's processes have of a set of messages.
