@@ -11,13 +11,13 @@ Twice(F(_), x) == F(F(x))
 RECURSIVE Deepest(_, _)
 Deepest(n, x) == IF n = 0 THEN x ELSE Deepest(n - 1, x)
 (* --mpcal M {
-  import Now, Replies, Call, InTransit, LINK_NAME;
+  import Now, Alarm, Replies, Call, InTransit, LINK_NAME;
   mapping macro Queue {
     read { await $variable # <<>>; with (first = Head($variable)) { $variable := Tail($variable); yield first; }; }
     write { yield Append($variable, $value); }
   }
   procedure Copy(ref place, value) { copy: place := value; return; }
-  archetype A(ref now, ref net[_], ref queue, ref replies, ref service)
+  archetype A(ref now, ref net[_], ref queue, ref replies, ref service, ref alarm[_])
   variables wf = <<>>, since = Nil, copied = 0, log = <<>>;
   {
     start:
@@ -31,11 +31,13 @@ Deepest(n, x) == IF n = 0 THEN x ELSE Deepest(n - 1, x)
     use:
       with (k \in DOMAIN wf, w = wf[k]) { STATEMENT; };
   }
-  variables now = 0, net = [n \in {1} |-> <<>>], queue = <<>>, replies = {}, service = <<>>, faults = 1;
-  process (a = 1) == instance A(ref now, ref net[_], ref queue, ref replies, ref service)
+  variables now = 0, net = [n \in {1} |-> <<>>], queue = <<>>, replies = {}, service = <<>>, faults = 1,
+            alarm = [k \in {"k"} |-> {}];
+  process (a = 1) == instance A(ref now, ref net[_], ref queue, ref replies, ref service, ref alarm[_])
     mapping now via Now
     mapping net[_] via LINK
     mapping queue via Queue
+    mapping alarm[_] via Alarm(ref faults, TRUE)
     mapping replies via Replies
     mapping service via Call(ref faults, {service[self].state});
 } *)
@@ -176,6 +178,24 @@ fn every_link_carries_instants() {
         check(&with("await net[self].state = \"running\""), true);
         check(&with("await net[self].deadline > 0"), false);
     }
+}
+
+#[test]
+fn an_alarm_takes_an_instant_and_yields_none() {
+    let waits =
+        "either { alarm[k] := [at |-> w.deadline] } or { alarm[k] := FALSE } or { await alarm[k] }";
+    check(&[("STATEMENT", waits)], true);
+    check(
+        &[("STATEMENT", "alarm[k] := [after |-> w.deadline - now]")],
+        false,
+    );
+    check(
+        &[
+            ("STATEMENT", waits),
+            ("faults, TRUE", "faults, now > since"),
+        ],
+        false,
+    );
 }
 
 #[test]

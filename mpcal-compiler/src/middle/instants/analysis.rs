@@ -173,7 +173,10 @@ impl<'m> Analysis<'m> {
         let Some((path, origin)) = taint.instants().min_by_key(|(path, _)| path.len()) else {
             return;
         };
-        if misuse.is_open_to_standard_macros() && self.is_standard_text(span) {
+
+        // A standard macro only stores, finds, drops and type-checks the values that pass through it. Merging those that
+        // differ only in their instants removes none of its behaviours.
+        if misuse != Misuse::Dynamic && self.is_standard_text(span) {
             return;
         }
 
@@ -201,7 +204,7 @@ impl<'m> Analysis<'m> {
 
     /// Returns `true` for the text of the standard library. The whole body of a standard macro has the span of its
     /// `via` clause, whereas each argument keeps its own.
-    fn is_standard_text(&self, span: Span) -> bool {
+    pub(super) fn is_standard_text(&self, span: Span) -> bool {
         let mut macros = self.model.mapping_macros.iter();
         self.sources.is_bundled(span)
             || macros.any(|mapping| mapping.standard.is_some() && mapping.span == span)

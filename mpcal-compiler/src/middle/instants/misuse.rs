@@ -29,15 +29,6 @@ pub(super) enum Misuse {
 }
 
 impl Misuse {
-    /// Returns `true` if the text of a standard macro may do this. Such a macro only stores, finds and drops the values
-    /// that pass through it, so merging those that differ only in their instants removes none of its behaviours.
-    pub(super) fn is_open_to_standard_macros(self) -> bool {
-        matches!(
-            self,
-            Self::Equality | Self::SetElement | Self::Key | Self::Choose | Self::Cardinality
-        )
-    }
-
     /// Returns the message, and the first line of the help if an alarm is not the only remedy.
     fn wording(self) -> (&'static str, Option<&'static str>) {
         const OTHER_FIELDS: Option<&str> = Some("use only the fields that hold no instant");

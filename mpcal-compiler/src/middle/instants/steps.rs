@@ -120,6 +120,11 @@ impl<'m> Analysis<'m> {
         match step {
             Step::Let { bound, value, .. } => {
                 let taint = self.expr(value);
+
+                // A standard macro is trusted with the values that it carries, but it computes with its arguments.
+                if self.is_standard_text(self.model.bound(*bound).span) {
+                    self.forbid(&taint, Misuse::Inspection, value.span);
+                }
                 self.bind(*bound, taint);
             }
             Step::Pick { bound, set } => {
