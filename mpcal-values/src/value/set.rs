@@ -105,6 +105,25 @@ impl<T: Data> Set<T> {
         }
     }
 
+    /// Iterates in ascending order over the elements from `from` up to, but excluding, `to`. If `to` is `None`, the
+    /// range has no upper bound.
+    ///
+    /// Finding the range, counting it and skipping elements from its front take logarithmic time.
+    ///
+    /// # Examples
+    ///
+    /// ```
+    /// use mpcal_values::Set;
+    ///
+    /// let ids: Set<i64> = (0..1000).map(|n| 10 * n).collect();
+    /// assert!(ids.range(&95, None).take(3).eq(&[100, 110, 120]));
+    /// assert_eq!(ids.range(&0, Some(&500)).len(), 50);
+    /// assert_eq!(ids.range(&0, Some(&500)).next_back(), Some(&490));
+    /// ```
+    pub fn range(&self, from: &T, to: Option<&T>) -> Iter<'_, T> {
+        self.iter_between(|item| item < from, |item| to.is_some_and(|to| item >= to))
+    }
+
     /// Adds `item` to the set.
     pub fn insert(&mut self, item: T) {
         if let (Repr::Word(word), Some(bit)) = (&mut self.0, bit(&item)) {
@@ -388,6 +407,27 @@ mod tests {
 
     fn set(items: impl IntoIterator<Item = i64>) -> Set<i64> {
         items.into_iter().collect()
+    }
+
+    #[test]
+    fn ranges_match_those_of_btree_set() {
+        let mut patched = set((0..5_000).map(|n| 3 * n));
+        let _shared = patched.clone();
+        patched.insert(40);
+        patched.remove(&9);
+
+        let bounds = [-1, 0, 9, 10, 40, 63, 64, 14_997, 20_000];
+        for items in [set([]), set([0, 9, 10, 63]), patched] {
+            let expected: std::collections::BTreeSet<_> = items.iter().copied().collect();
+            for from in bounds {
+                assert!(items.range(&from, None).eq(expected.range(from..)));
+                for to in bounds {
+                    let inside = expected.range(from..to.max(from));
+                    assert_eq!(items.range(&from, Some(&to)).len(), inside.clone().count());
+                    assert!(items.range(&from, Some(&to)).rev().eq(inside.rev()));
+                }
+            }
+        }
     }
 
     #[test]

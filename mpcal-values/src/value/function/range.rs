@@ -32,9 +32,7 @@ impl<K: Data, V: Data> Function<K, V> {
     /// Returns the number of entries that [`range`](Self::range) yields, without visiting them.
     #[must_use]
     pub fn count_in(&self, from: &K, to: Option<&K>) -> usize {
-        self.keys
-            .iter_between(|key| key < from, |key| to.is_some_and(|to| key >= to))
-            .len()
+        self.keys.range(from, to).len()
     }
 
     /// Returns the function restricted to the keys in the half-open range `from..to`, in logarithmic time.
