@@ -37,6 +37,7 @@ mod custom_inboxes;
 mod definition;
 mod embedded;
 mod error;
+mod events;
 mod exits;
 mod health;
 mod identity;
@@ -53,6 +54,7 @@ mod orphans;
 mod plan;
 #[cfg(feature = "deploy")]
 mod program;
+mod query;
 mod replication;
 mod report;
 mod running;
@@ -80,6 +82,7 @@ pub use self::cluster::{Cluster, LostData, NodeSpec, ResourceSettings, Settings}
 use self::definition::{Definition, Service};
 pub use self::embedded::seam;
 pub use self::error::{BoxError, Error, Result};
+pub use self::events::{EventSource, Subscription, SubscriptionEnd};
 pub use self::library::{LibraryResource, ResourceContext};
 pub use self::membership::Member;
 use self::model::{AnyModel, typed};

@@ -18,6 +18,7 @@
 //! | [`Lease`], [`LeaseGrant`] | [`HolderTimer`], [`GrantorTimer`] |
 //! | [`Requests`], [`Replies`] | the two ends of a [`ClientHandle`]; [`Input`], [`Output`] |
 //! | [`Call`], [`Effect`] | [`Caller`], from a [`Service`] |
+//! | [`Events`] | the one that a generated node opens |
 //! | [`Crash`] | [`NoCrash`] |
 //!
 //! [`Own`] binds a resource without an index to a parameter such as `ref timer[_]`, and keeps its marker trait.
@@ -34,6 +35,7 @@ mod call;
 mod checked;
 mod client;
 mod crash;
+mod events;
 mod lease;
 mod link;
 mod manual_timer;
@@ -52,6 +54,7 @@ pub use self::checked::{CheckedClient, CheckedSender, RequestError};
 pub(crate) use self::client::PairingTable;
 pub use self::client::{ClientHandle, ReplyQueue, RequestQueue};
 pub use self::crash::NoCrash;
+pub(crate) use self::events::{EventBuffer, EventCell, EventPublisher, NextEvent};
 pub use self::lease::{GrantorTimer, HolderTimer, LeaseConfig};
 pub use self::link::{DurableMailboxes, LossyMailboxes, ReliableMailboxes};
 pub use self::manual_timer::ManualTimer;
@@ -119,6 +122,8 @@ markers! {
     Requests, "`Requests` needs `standard::ClientHandle::requests` or `resource::Input`";
     /// Replies to clients, which see a reply only after its step is durable.
     Replies, "`Replies` needs `standard::ClientHandle::replies` or `resource::Output`";
+    /// Events for subscribers, which see an event only after its step is durable, and never block a write.
+    Events, "`Events` needs the resource that `deployment()` opens";
     /// Calls to an outside service, each of which starts at most once and only after its step is durable.
     Call, "`Call` needs `standard::Service::caller`";
     /// Calls like those of [`Call`], each of which takes effect at most once, and perhaps after it has failed.

@@ -42,6 +42,7 @@ mod record;
 mod recovery;
 mod schema;
 mod scrub;
+mod watch;
 mod watermark;
 mod writer;
 
@@ -76,6 +77,7 @@ pub(crate) use self::schema::{
     Converter, Layout, Outline, PAYLOAD, Records, ResourceTypes, resolve,
 };
 use self::scrub::Scrubbing;
+pub(crate) use self::watch::FlushWatch;
 use self::watermark::WatermarkFile;
 use self::writer::WalWriter;
 use crate::base::error::{Error, StepResult};
@@ -341,6 +343,8 @@ struct WriteBuffer {
     /// The sequence number of the last record with data that was appended to the log. Unlike `last`, it ignores flush
     /// markers, which are empty records that report a completed flush.
     committed: u64,
+    /// The sequence number of the last record that a writer has taken from the buffer.
+    taken: u64,
     closed: bool,
     /// `true` once the writer thread has stopped writing.
     stopped: bool,

@@ -125,7 +125,26 @@ mod model {
         pub fn rounds(&self) -> rt::deploy::Result<rt::deploy::Variable<i64>> {
             self.0.handle("rounds")
         }
+
+        /// Runs `read` on a consistent snapshot of the variables, once that is durable. Steps do not wait for it.
+        /// Fails if the node has ended, its log has failed, or the program has replaced a variable.
+        pub async fn query<T>(
+            &self,
+            read: impl FnOnce(&ClientSnapshot) -> T,
+        ) -> rt::deploy::Result<T> {
+            self.0.run_query(read).await
+        }
     }
+
+    /// The variables of a process `client` between two steps.
+    #[derive(Clone, Debug)]
+    pub struct ClientSnapshot {
+        /// The process's entry of the variable `holding`.
+        pub holding: bool,
+        /// The variable `rounds`.
+        pub rounds: i64,
+    }
+    rt::wiring::snapshot!(ClientSnapshot, holding = "holding", rounds = "rounds");
 
     /// `Server == 0`, locksvc.tla:16
     pub const SERVER: i64 = 0;

@@ -231,6 +231,11 @@ mod model {
             self.0.handle("state")
         }
 
+        /// Returns the durable local variable `busy`.
+        pub fn busy(&self) -> rt::deploy::Result<rt::deploy::Variable<bool>> {
+            self.0.handle("busy")
+        }
+
         /// Returns the client that sends `requests` and waits for `replies`. Fails if the program has replaced the resource.
         pub fn requests(
             &self,
@@ -243,18 +248,32 @@ mod model {
             self.0.handle("replies")
         }
 
-        /// Returns the durable local variable `busy`.
-        pub fn busy(&self) -> rt::deploy::Result<rt::deploy::Variable<bool>> {
-            self.0.handle("busy")
-        }
-
         /// Returns the sender of `requests`. Fails unless `unpair_requests` was called.
         pub fn requests_sender(
             &self,
         ) -> rt::deploy::Result<rt::wiring::InputSender<Request>> {
             self.0.handle("requests")
         }
+
+        /// Runs `read` on a consistent snapshot of the variables, once that is durable. Steps do not wait for it.
+        /// Fails if the node has ended, its log has failed, or the program has replaced a variable.
+        pub async fn query<T>(
+            &self,
+            read: impl FnOnce(&CoordinatorSnapshot) -> T,
+        ) -> rt::deploy::Result<T> {
+            self.0.run_query(read).await
+        }
     }
+
+    /// The variables of a process `coordinator` between two steps.
+    #[derive(Clone, Debug)]
+    pub struct CoordinatorSnapshot {
+        /// The process's entry of the variable `state`.
+        pub state_resource: StateRead,
+        /// The durable local variable `busy`.
+        pub busy: bool,
+    }
+    rt::wiring::snapshot!(CoordinatorSnapshot, state_resource = "state", busy = "busy");
 
     /// A handle to a running process `worker`, scheduler.tla:150
     #[derive(Clone)]

@@ -619,6 +619,26 @@ InTransit(inbox) ==
     }
   }
 
+  \* Events for subscribers outside the model.
+  \*
+  \* Initial value: `{}`, or a function to `{}` if mapped as `events[_]`, where the index is the event's key. It never
+  \* changes, so events add no states to a check. A key need not be in its domain.
+  \* Read: not allowed.
+  \* Write: publishes an event to the subscribers of its key on this node. It never blocks.
+  \* Guarantee: a subscriber gets a snapshot of the process's variables, and then the events of all later steps in order,
+  \* each only after its step is durable. Its events end explicitly if it falls behind, or if the node stops.
+  \* @contract
+  \*   indices: 0, 1;
+  \*   initial: $variable = {};
+  mapping macro Events {
+    read {
+      assert FALSE;
+    }
+    write {
+      skip;
+    }
+  }
+
   \* A call to a service outside the model, which is an `async` closure in Rust.
   \*
   \* Initial value: `<<>>`, or a function to `<<>>` if mapped as `service[_]`. It is a function from each process that

@@ -52,6 +52,7 @@ pub enum Kind {
     LeaseGrant,
     Requests,
     Replies,
+    Events,
     Call,
     Crash,
     /// A set of messages, of which each process has its own view.
@@ -84,6 +85,8 @@ pub(crate) enum Contents {
     Messages,
     /// A mailbox to which a write appends a sequence of messages.
     BatchedMailbox,
+    /// An empty set of the written values, which gives the events of all writers one type.
+    Events,
 }
 
 /// The cases in which a resource needs the domain of its variable's initial value.
@@ -275,6 +278,8 @@ table! {
         blocking: Blocking::FalseWhilePending,
         ..row(Kind::Alarm, "alarm")
     },
+    /// The events for subscribers.
+    Events: Row { contents: Contents::Events, ..row(Kind::Events, "events") },
 }
 
 impl Standard {
@@ -334,6 +339,12 @@ impl Standard {
     #[must_use]
     pub fn is_clock(self) -> bool {
         self.row().is_clock
+    }
+
+    /// Returns `true` if a write goes to the program once its step is durable, and has no effect on any process.
+    #[must_use]
+    pub fn is_output(self) -> bool {
+        matches!(self.kind(), Kind::Replies | Kind::Events)
     }
 
     /// Returns `true` if the macro chooses the moments at which its process crashes.

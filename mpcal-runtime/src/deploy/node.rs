@@ -7,7 +7,7 @@ use std::ops::Deref;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
@@ -21,6 +21,7 @@ use super::links::DurableLink;
 use super::membership::Directory;
 use super::model::typed;
 use super::plan::{Placement, Plan};
+use super::query::{ExposedVariables, VariableSet};
 use super::replication::SetMember;
 use crate::base::identity::Identity;
 use crate::base::shard_name;
@@ -81,6 +82,7 @@ pub(super) struct NodeResources {
     shared: BTreeMap<String, Box<dyn Any + Send>>,
     /// The processes of the node, by their position in the plan, each with the handles of its parameters.
     pub(super) processes: BTreeMap<usize, BTreeMap<&'static str, Box<dyn Any + Send>>>,
+    pub(super) exposed: ExposedVariables,
     /// The functions that wait until the messages of a link are delivered, or the calls of a service have ended.
     pub(super) drains: Vec<Box<dyn Fn() -> Boxed<()> + Send>>,
     /// The functions that wait until a link's queued messages are [handed over](DrainGoal::HandedOver).
@@ -630,6 +632,8 @@ pub struct Process<C, I> {
     /// The position of the process in the plan.
     pub(super) position: usize,
     id: I,
+    /// The variables that a query reads, which the first query of any clone looks up.
+    pub(super) variables: Arc<OnceLock<Weak<VariableSet>>>,
 }
 
 impl<C, I: Clone> Clone for Process<C, I> {
@@ -638,6 +642,7 @@ impl<C, I: Clone> Clone for Process<C, I> {
             node: self.node.clone(),
             position: self.position,
             id: self.id.clone(),
+            variables: self.variables.clone(),
         }
     }
 }
@@ -650,6 +655,7 @@ impl<C: Any + Send + Sync, I: Data> Process<C, I> {
             node: NodeHandle::new(core),
             position,
             id,
+            variables: Arc::default(),
         }
     }
 
@@ -686,11 +692,15 @@ impl<C: Any + Send + Sync, I: Data> Process<C, I> {
     /// [provided](BindContext::provide).
     ///
     /// # Errors
-    /// Fails if the parameter has no handle of the type `T`, or if the node has ended.
+    /// Fails if the parameter has no handle of the type `T`, or if the node has ended. The first call for a
+    /// [`Variable`](super::Variable) also fails if the log cannot flush its last write.
     pub fn handle<T: Clone + 'static>(&self, parameter: &str) -> Result<T> {
         let core = &self.node.core;
-        core.provided(self.position, parameter)
-            .ok_or_else(|| core.missing_handle(self.position, parameter, type_name::<T>()))
+        let handle = core
+            .provided(self.position, parameter)
+            .ok_or_else(|| core.missing_handle(self.position, parameter, type_name::<T>()))?;
+        core.retain_versions(self.position, parameter)?;
+        Ok(handle)
     }
 }
 

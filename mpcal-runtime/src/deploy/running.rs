@@ -130,6 +130,12 @@ impl Tasks {
                 ..
             } = self;
             let archetypes = async {
+                // After this call, a `Variable` must show the last write. If the log fails, closing it reports that.
+                node.wait().await;
+                for writes in core.retained_writes() {
+                    writes.flushed().await;
+                }
+
                 let counters = node
                     .join()
                     .await

@@ -363,7 +363,7 @@ impl Node {
     }
 
     /// Waits until every archetype has ended, and accumulates the results in `outcome`.
-    fn wait(&mut self) -> BoxFuture<'_, ()> {
+    pub(crate) fn wait(&mut self) -> BoxFuture<'_, ()> {
         self.refuse_unused_state();
         Box::pin(async move {
             loop {

@@ -25,7 +25,6 @@ use crate::txn::cell::{Cell, CellHeader};
 use crate::txn::durable::{DurableCell, DurableHandle};
 use crate::txn::mapping::{Durability, MappingMacro, PlainVariable};
 use crate::txn::section::Section;
-use crate::txn::wait_list::{Awaits, WatchSet};
 use crate::value::{Data, Seq, Value, inspected};
 use crate::wal::Wal;
 
@@ -84,13 +83,8 @@ impl<T: Data> Durable<T> {
         self.0.state()
     }
 
-    /// Waits until the variable's version differs from `seen`, and returns the new version.
-    pub(crate) async fn changed(&self, seen: u64) -> u64 {
-        let header = &self.0.cell().header;
-        let mut watched = WatchSet::default();
-        watched.add(header, seen, Awaits::Change);
-        drop(watched.sleep(&Arc::default()).await);
-        header.version()
+    pub(crate) fn header(&self) -> &Arc<CellHeader> {
+        &self.0.cell().header
     }
 
     /// See [`DurableHandle::apply_deferred_edits`].

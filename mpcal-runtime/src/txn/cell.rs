@@ -8,14 +8,15 @@
 //! order of id, which rules out deadlock. It then validates the section's reads, and applies the staged changes only if
 //! every cell is still valid.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock, Weak};
 use std::task::{Context, Poll, Waker};
 
 use parking_lot::{Mutex, MutexGuard};
 
 use crate::base::error::StepResult;
-use crate::txn::wait_list::{Availability, Awaits, WaitList};
+use crate::txn::retention::RetainedVersions;
+use crate::txn::wait_list::{Availability, Awaits, WaitList, WatchSet};
 use crate::wal::{self, CellBarrier, FlushBarrier, Wal};
 
 /// A process-wide count of changes to cells, both by commits and by code outside critical sections. While the count is
@@ -76,6 +77,8 @@ pub struct CellHeader {
     /// The write-ahead log positions that must be flushed before the cell's content may be sent out of the node. A
     /// crash could otherwise undo data that another node has seen.
     pub(crate) barrier: CellBarrier,
+    /// The earlier versions that commits must save, once a reader has asked for them.
+    pub(super) retention: OnceLock<Weak<RetainedVersions>>,
     /// The id of the critical section that has reserved the cell, or 0. No other section may commit to a reserved cell.
     /// A section reserves its cells, under their commit locks, while it waits for other nodes to decide on its commit.
     reserved_by: AtomicU64,
@@ -123,6 +126,7 @@ impl CellHeader {
             section_lock,
             wait_list: WaitList::default(),
             barrier: CellBarrier::default(),
+            retention: OnceLock::new(),
             reserved_by: AtomicU64::new(0),
             reservation_count: AtomicU64::new(0),
             reservation_waiters: Mutex::default(),
@@ -133,6 +137,14 @@ impl CellHeader {
     #[must_use]
     pub fn version(&self) -> u64 {
         self.version.load(Ordering::SeqCst)
+    }
+
+    /// Waits until the cell's version differs from `seen`, and returns the new version.
+    pub(crate) async fn next_version(self: &Arc<Self>, seen: u64) -> u64 {
+        let mut watched = WatchSet::default();
+        watched.add(self, seen, Awaits::Change);
+        drop(watched.sleep(&Arc::default()).await);
+        self.version()
     }
 
     pub(crate) fn version_counter(&self) -> &AtomicU64 {

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use parking_lot::Mutex;
 use smallvec::SmallVec;
 
-use super::Wal;
+use super::{FlushWatch, Wal};
 use crate::host::inspection::LogPosition;
 
 /// The log positions (log sequence numbers) that must be on disk before some data may leave the node.
@@ -76,6 +76,18 @@ impl FlushBarrier {
         }
     }
 
+    pub(crate) fn watch(&self) -> FlushWatch {
+        let mut watch = FlushWatch::default();
+        self.add_to(&mut watch);
+        watch
+    }
+
+    fn add_to(&self, watch: &mut FlushWatch) {
+        for (wal, position) in &self.0 {
+            watch.add(wal, *position);
+        }
+    }
+
     /// Waits until all the barrier's positions are on disk. Never completes if a log fails first.
     ///
     /// # Cancel safety
@@ -108,6 +120,17 @@ impl CellBarrier {
     pub(crate) fn merge_into(&self, target: &mut FlushBarrier) {
         if self.is_used.load(Ordering::Acquire) {
             target.merge(&self.barrier.lock());
+        }
+    }
+
+    /// Adds the positions that are not on disk yet to `watch`. It forgets the others, so the next reader takes no lock.
+    #[inline]
+    pub(crate) fn add_unflushed_to(&self, watch: &mut FlushWatch) {
+        if self.is_used.load(Ordering::Acquire) {
+            self.update(|barrier| {
+                barrier.prune();
+                barrier.add_to(watch);
+            });
         }
     }
 

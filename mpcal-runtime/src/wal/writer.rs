@@ -150,6 +150,7 @@ impl WriteBuffer {
         std::mem::swap(bytes, &mut self.bytes);
         self.is_notified = false;
         self.is_scheduled = false;
+        self.taken = self.last;
         self.waiting.drain(..).for_each(Waker::wake);
         self.last
     }

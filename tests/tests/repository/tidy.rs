@@ -566,7 +566,7 @@ fn generated_lock_service_is_short() {
         wiring,
     ];
     assert!(
-        counts[0] <= 375 && counts[1] <= 160 && counts[2] <= 196,
+        counts[0] <= 375 && counts[1] <= 160 && counts[2] <= 215,
         "the model, its environment and its deployment have {counts:?} lines"
     );
 }

@@ -102,7 +102,7 @@ impl TraceSearch<'_> {
                 AccessKind::Standard(_) | AccessKind::Custom if access.value.is_none() => {
                     return false;
                 }
-                AccessKind::Standard(standard) => has_output |= standard == Standard::Replies,
+                AccessKind::Standard(standard) => has_output |= standard.is_output(),
                 AccessKind::Custom => {
                     is_contended = true;
                     has_output |= access.is_write;
@@ -196,6 +196,8 @@ impl TraceSearch<'_> {
                 let kind = self.model.access_kind(process, &access);
                 let reason = if kind == AccessKind::Standard(Standard::Replies) {
                     "the step was rolled back, which assumes that no client got the reply"
+                } else if kind == AccessKind::Standard(Standard::Events) {
+                    "the step was rolled back, which assumes that no subscriber got the event"
                 } else if kind == AccessKind::Custom && access.is_write {
                     "the step was rolled back, which assumes that the write did not leave the node"
                 } else if is_undecided || !access.is_write {

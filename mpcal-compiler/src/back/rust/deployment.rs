@@ -14,6 +14,7 @@ mod custom_inboxes;
 mod initial;
 mod links;
 mod logs;
+mod queries;
 mod records;
 mod requests;
 pub(super) mod summary;
@@ -202,7 +203,6 @@ impl Emitter<'_> {
 
         let choices = self.choice_methods(&instances, &mut methods);
         let deployment = self.deployment_type(&name, &instances, &choices);
-        let handles = instances.iter().map(|instance| self.handle_type(instance));
         let slots = instances.iter().flat_map(|instance| &instance.slots);
         let custom = slots
             .filter(|slot| slot.standard.is_none())
@@ -213,6 +213,10 @@ impl Emitter<'_> {
             .map(|instance| self.wire(instance, &instances))
             .collect();
         let (initial, wire) = self.with_initial_values(&mut types, &instances, &wires);
+        let handles: TokenStream = instances
+            .iter()
+            .map(|instance| self.handle_type(instance, &mut types))
+            .collect();
         let records = self.record_list();
         let model = &*self.model.name;
         let constants = self.constant_sources(initial::may_run_macros(&instances));
@@ -220,7 +224,7 @@ impl Emitter<'_> {
             check, identity, ..
         } = self.production_methods();
         let opaque_sets = self.opaque_set_list();
-        let interface = quote!(#deployment #(#handles)*);
+        let interface = quote!(#deployment #handles);
         let wiring = quote! {
             #(impl<I: rt::Data, R: rt::Data, W: rt::Data> self::#markers for rt::wiring::Erased<I, R, W> {})*
             #initial
@@ -628,6 +632,7 @@ impl Emitter<'_> {
                 | Kind::Alarm
                 | Kind::FailureDetector
                 | Kind::LeaseGrant
+                | Kind::Events
                 | Kind::Crash,
                 _,
             )

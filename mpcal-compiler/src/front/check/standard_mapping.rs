@@ -6,13 +6,17 @@
 //! A build has no interpreter, so this check refuses only an initial value whose syntax shows that it has the wrong type.
 //! `eval::contracts` evaluates the others.
 
+use super::bodies;
+use super::eager_read::mapped;
 use crate::base::diagnostic::{Code, Diagnostic, Diagnostics};
 use crate::base::operators::Op;
 use crate::base::source::Span;
+use crate::front::resolve::{each_expr, each_inside};
 use crate::ir::contract::{CrashRule, violation};
 use crate::ir::resolved::{
     Argument, Expr, ExprKind, Initial, MappingMacro, Model, VariableId, VariableKind,
 };
+use crate::ir::standard::Kind;
 use crate::syntax::ast;
 
 /// The maximum number of operator definitions that the check follows from an initial value.
@@ -48,6 +52,35 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
         }
     }
     check_links(model, out);
+    check_event_reads(model, out);
+}
+
+/// Reports each read of a parameter that is mapped via `Events`.
+fn check_event_reads(model: &Model, out: &mut Diagnostics) {
+    let mut events = mapped(model);
+    events.retain(|_, macros| {
+        macros
+            .iter()
+            .any(|m| model.kind_of(*m) == Some(Kind::Events))
+    });
+
+    let mut check_read = |e: &Expr| {
+        if let ExprKind::Read(id, _) = &e.kind
+            && events.contains_key(id)
+        {
+            let message = format!("`{}` cannot be read", model.variable(*id).name);
+            out.push(
+                Diagnostic::error(Code::StandardMapping, e.span, message)
+                    .because("it is mapped via `Events`, which only subscribers receive")
+                    .help("keep what the process needs in a variable of its own"),
+            );
+        }
+    };
+    for (body, ..) in bodies(model) {
+        each_inside(body, &mut |s| {
+            each_expr(s, &mut |e| e.each(&mut check_read))
+        });
+    }
 }
 
 /// Reports each link whose mailboxes would guarantee less than the model says.

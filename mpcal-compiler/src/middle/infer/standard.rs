@@ -52,7 +52,7 @@ impl Generator<'_> {
         let [process, receiver, value] = [(); 3].map(|()| self.solver.fresh());
         let mut stored = match contents {
             Contents::Plain => value,
-            Contents::Messages => self.solver.term(Term::Set(value)),
+            Contents::Messages | Contents::Events => self.solver.term(Term::Set(value)),
             Contents::PerProcess => self.solver.term(Term::Function(process, value)),
             Contents::Mailbox | Contents::Mailboxes | Contents::BatchedMailbox => {
                 let queue = self.solver.term(Term::Seq(value));
@@ -66,6 +66,8 @@ impl Generator<'_> {
         } else if contents == Contents::Messages {
             self.solver.require_same(stored, parameter.read);
             self.solver.require_same(stored, parameter.write);
+        } else if contents == Contents::Events {
+            self.solver.require_same(value, parameter.write);
         } else if contents == Contents::Mailboxes {
             let messages = self.solver.term(Term::Function(receiver, value));
             self.solver.require_same(messages, parameter.write);

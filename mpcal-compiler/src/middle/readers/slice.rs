@@ -96,8 +96,10 @@ impl Slicer<'_> {
 
         // A read through a mapping macro may consume or block, even if its result is not used.
         let is_mapped = |id| mapping(model, process, id).is_some();
-        let is_reply =
-            |id| mapping(model, process, id).is_some_and(|it| it.kind() == Some(Kind::Replies));
+        let is_output = |id| {
+            let standard = mapping(model, process, id).and_then(|it| it.standard);
+            standard.is_some_and(|standard| standard.is_output())
+        };
 
         let mut slice = Vec::new();
         for (section, mut reading) in body.sections.iter().zip(reading_paths) {
@@ -116,7 +118,7 @@ impl Slicer<'_> {
             if let Some(block) = &mut reading {
                 prune(block, &|id, access| match access {
                     Access::Read => is_mapped(id),
-                    Access::Write => !is_reply(id) && location(model, process, id) != self.log,
+                    Access::Write => !is_output(id) && location(model, process, id) != self.log,
                 });
                 self.add_links(process, block);
             }

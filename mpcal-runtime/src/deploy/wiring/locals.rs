@@ -89,7 +89,11 @@ impl<A: Archetype> DurableLocals<A> {
             let stored = Durable::new(&core.wal_for(&stored_name)?, &stored_name, value.clone())?;
             *value = stored.load();
             self.archetype.on_recovery()?;
-            core.provide(process.position, name, Variable::of_durable(&stored));
+            core.expose(
+                process.position,
+                name,
+                Variable::of_durable(&core, &stored)?,
+            );
             self.locals.push(Box::new(Field {
                 stored,
                 of,

@@ -50,7 +50,9 @@ impl LogReader {
     #[must_use]
     pub fn derives<T: Data>(mut self, name: &'static str) -> Self {
         let load: Load = |core, process, name| {
-            let value = core.provided::<Variable<T>>(process, name)?.load();
+            let value = core
+                .provided::<Variable<T>>(process, name)?
+                .last_committed();
             Some(Box::new(move || value.to_value()))
         };
         let schema = T::schema().map(|schema| schema.to_string());

@@ -25,7 +25,7 @@ erased_claims!(Alarm);
 erased_claims!(ReliableLink BoundedLink DurableLink LossyLink ReorderingLink Broadcast LossyBroadcast);
 erased_claims!(Now);
 erased_claims!(Batch LossyBatch);
-erased_claims!(Effect);
+erased_claims!(Effect Events);
 erased_claims!(Timer Timeout FailureDetector Lease LeaseGrant Requests Replies Call Crash MessageSet);
 
 /// The closure of a `call_` method, as a function that creates a node's service.

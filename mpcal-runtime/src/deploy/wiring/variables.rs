@@ -4,6 +4,8 @@
 //! that uses it. Otherwise the variable is one cell.
 
 use std::any::Any;
+use std::convert::identity;
+use std::future::pending;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
@@ -17,52 +19,132 @@ use crate::deploy::error::{Error, Result};
 use crate::deploy::node::NodeCore;
 use crate::deploy::plan::Plan;
 use crate::deploy::stored::fill;
-use crate::host::Boxed;
 use crate::resource::{Durable, Family, Shared};
 use crate::standard::Own;
+use crate::txn::cell::CellHeader;
 use crate::txn::mapping::{Durability, MappingMacro};
+use crate::txn::retention::{RetainedVersions, Version};
 use crate::txn::section::Section;
 use crate::value::{Data, Eval, Function, Seq, Value};
+use crate::wal::FlushWatch;
 
 /// A handle that reads a plain variable, or a process's entry of it, from outside the model.
+///
+/// It shows a write only once the step is durable, like a reply. To read several variables together, use the `query`
+/// method of the process's handle.
+///
+/// # Costs
+///
+/// The first request for a variable's handle blocks the thread until the last write is on disk, which takes up to two
+/// fsyncs. From then on, steps keep the last durable value, so they copy the paths of a large collection instead of
+/// editing it in place. A query has neither cost.
 #[derive(Clone)]
 pub struct Variable<T> {
-    load: Arc<dyn Fn() -> T + Send + Sync>,
-    changed: Arc<dyn Fn(u64) -> Boxed<u64> + Send + Sync>,
+    versions: Arc<RetainedVersions>,
+    view: Arc<dyn View<T>>,
+}
+
+/// The part of a cell that a [`Variable`] shows.
+trait View<T>: Send + Sync {
+    fn last_committed(&self) -> T;
+
+    fn of_version(&self, version: &Version) -> T;
+}
+
+struct CellView<C, F> {
+    cell: C,
+    select: F,
+}
+
+impl<C: Store, T, F: Fn(C::Stored) -> T + Send + Sync> View<T> for CellView<C, F> {
+    fn last_committed(&self) -> T {
+        (self.select)(self.cell.committed())
+    }
+
+    fn of_version(&self, version: &Version) -> T {
+        let stored = version.downcast_ref::<C::Stored>();
+        (self.select)(stored.expect("a cell's versions have its type").clone())
+    }
+}
+
+/// Returns the versions of a cell, which all of its handles share.
+fn versions_of(
+    core: &NodeCore,
+    header: &Arc<CellHeader>,
+    read_current: Box<dyn Fn() -> Version + Send + Sync>,
+) -> Result<Arc<RetainedVersions>> {
+    core.shared(&format!("the versions of cell {}", header.id), || {
+        Ok(RetainedVersions::new(header.clone(), read_current))
+    })
 }
 
 impl<T: Data> Variable<T> {
-    fn new<C: Store>(cell: &C, load: impl Fn(C::Stored) -> T + Send + Sync + 'static) -> Self {
-        let loaded = cell.clone();
-        let watched = cell.clone();
-        Self {
-            load: Arc::new(move || load(loaded.committed())),
-            changed: Arc::new(move |seen| watched.clone().next_version(seen)),
-        }
+    fn new<C: Store>(
+        core: &NodeCore,
+        cell: &C,
+        select: impl Fn(C::Stored) -> T + Send + Sync + 'static,
+    ) -> Result<Self> {
+        let current = cell.clone();
+        let read_current = Box::new(move || Arc::new(current.committed()) as Version);
+        Ok(Self {
+            versions: versions_of(core, cell.header(), read_current)?,
+            view: Arc::new(CellView {
+                cell: cell.clone(),
+                select,
+            }),
+        })
     }
 
-    pub(super) fn of_durable(cell: &Durable<T>) -> Self {
-        Self::new(cell, |value| value)
+    pub(super) fn of_durable(core: &NodeCore, cell: &Durable<T>) -> Result<Self> {
+        Self::new(core, cell, identity)
+    }
+
+    pub(in crate::deploy) fn versions(&self) -> &Arc<RetainedVersions> {
+        &self.versions
     }
 
     /// Returns the last committed value, which may not be on disk yet.
-    #[must_use]
-    pub fn load(&self) -> T {
-        (self.load)()
+    #[inline]
+    pub(in crate::deploy) fn last_committed(&self) -> T {
+        self.view.last_committed()
     }
 
-    /// Waits until the value satisfies `condition`, and returns it. A value that is soon replaced may be missed.
+    /// Returns the newest durable value, and the records that the next value waits for.
+    fn newest_durable(&self) -> (T, Option<FlushWatch>) {
+        let (version, next) = self.versions.newest_durable();
+        let version = version.expect("the program gets a handle only once a version is durable");
+        (self.view.of_version(&version), next)
+    }
+
+    /// Returns the newest value that a crash cannot undo, without waiting.
+    ///
+    /// The value includes the write of every step whose reply or event has arrived.
+    #[must_use]
+    pub fn load(&self) -> T {
+        self.newest_durable().0
+    }
+
+    /// Waits until the value that [`load`](Self::load) returns satisfies `condition`, and returns it. A value that is
+    /// soon replaced may be missed.
     ///
     /// # Cancel safety
     /// This method is cancel safe.
     pub async fn wait_for(&self, mut condition: impl FnMut(&T) -> bool) -> T {
-        let mut version = 0;
+        let header = &self.versions.header;
         loop {
-            let value = self.load();
+            let seen = header.version();
+            let (value, next) = self.newest_durable();
             if condition(&value) {
                 return value;
             }
-            version = (self.changed)(version).await;
+            drop(value);
+
+            match next {
+                Some(next) if next.flushed().await => {}
+                // The log has stopped, so no further value becomes durable.
+                Some(_) => pending().await,
+                None => _ = header.next_version(seen).await,
+            }
         }
     }
 }
@@ -86,7 +168,7 @@ trait Store:
 
     fn committed(&self) -> Self::Stored;
 
-    fn next_version(self, seen: u64) -> Boxed<u64>;
+    fn header(&self) -> &Arc<CellHeader>;
 
     fn change(
         &mut self,
@@ -111,8 +193,8 @@ impl<T: Data> Store for Shared<T> {
         self.load()
     }
 
-    fn next_version(self, seen: u64) -> Boxed<u64> {
-        Box::pin(async move { self.changed(seen).await })
+    fn header(&self) -> &Arc<CellHeader> {
+        Self::header(self)
     }
 
     fn change(
@@ -154,8 +236,8 @@ impl<T: Data> Store for Durable<T> {
         self.load()
     }
 
-    fn next_version(self, seen: u64) -> Boxed<u64> {
-        Box::pin(async move { self.changed(seen).await })
+    fn header(&self) -> &Arc<CellHeader> {
+        Self::header(self)
     }
 
     fn change(
@@ -272,10 +354,10 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         let survey = |usage: &Usage, plan: &mut Plan| usage.claim_plain(plan, true, C::IS_DURABLE);
         self.bind(survey, |usage, Start { core, .. }| {
             let cell = C::open(core, &usage.storage_name(), None, initial)?;
-            core.provide(
+            core.expose(
                 usage.target.process,
                 usage.target.parameter,
-                Variable::new(&cell, |value| value),
+                Variable::new(core, &cell, identity)?,
             );
             Ok(view(cell))
         })
@@ -321,7 +403,7 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
                     let [(index, cell)] = &cells[..] else {
                         return Ok(adapt(Family::from_iter(cells)));
                     };
-                    core.provide(process, parameter, Variable::new(cell, |value| value));
+                    core.expose(process, parameter, Variable::new(core, cell, identity)?);
                     Ok(adapt(Own::new(index.clone(), cell.clone())))
                 }
                 entries => {
@@ -333,9 +415,9 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
                             let load = move |whole| {
                                 entry(&whole, &index, 1).unwrap_or_else(|_| first.clone())
                             };
-                            core.provide(process, parameter, Variable::new(&cell, load));
+                            core.expose(process, parameter, Variable::new(core, &cell, load)?);
                         }
-                        _ => core.provide(process, parameter, Variable::new(&cell, |value| value)),
+                        _ => core.expose(process, parameter, Variable::new(core, &cell, identity)?),
                     }
                     Ok(adapt(Entries::<C, I, E::Stored> {
                         cell,

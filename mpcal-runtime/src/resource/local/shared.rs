@@ -14,7 +14,6 @@ use crate::base::error::StepResult;
 use crate::txn::cell::{Cell, CellHeader};
 use crate::txn::mapping::{MappingMacro, PlainVariable};
 use crate::txn::section::Section;
-use crate::txn::wait_list::{Awaits, WatchSet};
 use crate::value::{Data, Value, inspected};
 
 /// An in-memory variable that archetypes share, with serializable access. Clones refer to the same variable.
@@ -215,10 +214,11 @@ impl<T: Data> Shared<T> {
     /// # Cancel safety
     /// This method is cancel safe.
     pub async fn changed(&self, seen: u64) -> u64 {
-        let mut watched = WatchSet::default();
-        watched.add(&self.0.core, seen, Awaits::Change);
-        drop(watched.sleep(&Arc::default()).await);
-        self.0.core.version()
+        self.0.core.next_version(seen).await
+    }
+
+    pub(crate) fn header(&self) -> &Arc<CellHeader> {
+        &self.0.core
     }
 
     /// Sets the value, and wakes the critical sections that wait for the variable. The caller must not be in a critical

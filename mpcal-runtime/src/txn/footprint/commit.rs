@@ -208,6 +208,12 @@ pub(super) fn apply(
         let before = e.core().version();
         if !marks.is_empty() {
             e.depends(marks);
+            if let Some(retention) = e.core().retention.get()
+                && e.only_read().is_none()
+                && let Some(versions) = retention.upgrade()
+            {
+                versions.before_change(marks);
+            }
         }
         // A cell that panics may have changed already, and its readers must still wait for the fsync.
         let result = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| e.commit()));

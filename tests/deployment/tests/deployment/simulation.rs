@@ -187,7 +187,7 @@ fn a_message_leaves_the_link_when_a_crash_undoes_its_step() {
                     None,
                     "the receipt waits for the disk"
                 );
-                assert_eq!(branch.account().unwrap().load().balance, 93);
+                assert_eq!(branch.account().unwrap().load().balance, 100);
                 pending::<()>().await;
             }
         };

@@ -6,6 +6,7 @@ use std::collections::HashSet;
 use proc_macro2::{Ident, TokenStream};
 use quote::{format_ident, quote};
 
+use super::queries::ExposedVariable;
 use super::{Instance, Slot, ValueParameter};
 use crate::back::rust::Emitter;
 use crate::back::rust::name_allocator::NameSet;
@@ -194,8 +195,8 @@ impl Emitter<'_> {
         }
     }
 
-    /// Generates the handle type of a process declaration.
-    pub(super) fn handle_type(&self, instance: &Instance<'_>) -> TokenStream {
+    /// Generates the handle type of a process declaration, and its snapshot type.
+    pub(super) fn handle_type(&self, instance: &Instance<'_>, types: &mut NameSet) -> TokenStream {
         let name = &instance.handle;
         let process = &*instance.process.name;
         let id = self.rust_type(instance.id_type);
@@ -203,12 +204,27 @@ impl Emitter<'_> {
             &format!("A handle to a running process `{process}`"),
             instance.process.span,
         );
-        let mut methods: Vec<_> = instance
+
+        let taken: Vec<_> = instance
             .slots
             .iter()
-            .filter_map(|slot| self.accessor(instance, slot))
+            .map(|slot| self.resource_name(slot.parameter).to_string())
             .collect();
-        methods.extend(self.further_accessors(instance));
+        let mut names = NameSet::of(&[&taken.iter().map(String::as_str).collect::<Vec<_>>()]);
+        let variables = self.exposed_variables(instance, &mut names);
+        let slots = instance.slots.iter();
+        let mut methods: Vec<_> = variables
+            .iter()
+            .map(variable_accessor)
+            .chain(slots.filter_map(|slot| self.queue_accessor(instance, slot)))
+            .chain(self.sender_accessor(instance, &mut names))
+            .collect();
+
+        // These names come last, so that they never displace a name from the model.
+        let queries = self.queries(instance, &variables, types, &mut names);
+        methods.extend(queries.methods);
+        let snapshot = queries.snapshot;
+
         let methods = (!methods.is_empty()).then(|| quote!(impl #name { #(#methods)* }));
         quote! {
             #[doc = #doc]
@@ -216,94 +232,101 @@ impl Emitter<'_> {
             pub struct #name(rt::deploy::Process<Constants, #id>);
             rt::wiring::handle!(#name, #process, #id);
             #methods
+            #snapshot
         }
     }
 
-    /// Generates the methods that return the durable local variables, and the sender of unpaired requests.
-    fn further_accessors(&self, instance: &Instance<'_>) -> Vec<TokenStream> {
-        let taken: Vec<_> = instance
-            .slots
-            .iter()
-            .map(|slot| self.resource_name(slot.parameter).to_string())
+    /// Returns the plain parameters and the durable local variables that the handle exposes.
+    fn exposed_variables(
+        &self,
+        instance: &Instance<'_>,
+        names: &mut NameSet,
+    ) -> Vec<ExposedVariable> {
+        let plain = instance.slots.iter().filter(|slot| slot.mapping.is_none());
+        let mut variables: Vec<_> = plain
+            .filter_map(|slot| self.exposed_parameter(slot))
             .collect();
-        let mut names = NameSet::of(&[&taken.iter().map(String::as_str).collect::<Vec<_>>()]);
+
         let archetype = &self.model.archetypes[instance.process.archetype.index()];
-        let mut methods = Vec::new();
         for local in archetype
             .locals
             .iter()
             .filter(|id| self.model.variable(**id).is_durable && !archetype.is_durable)
         {
-            let name = &*self.model.variable(*local).name;
-            let t = self.stored_type(*local);
-            let method = ident(&names.take(&snake(name), "_local"));
-            let doc = format!(" Returns the durable local variable `{name}`.");
-            methods.push(accessor_method(
-                &doc,
-                &method,
-                &quote!(rt::deploy::Variable<#t>),
+            let name = self.model.variable(*local).name;
+            variables.push(ExposedVariable {
                 name,
-            ));
+                method: ident(&names.take(&snake(&name), "_local")),
+                rust_type: self.stored_type(*local),
+                description: format!("durable local variable `{name}`"),
+                is_replaceable: false,
+            });
         }
-        if let Some((requests, _)) = instance.client() {
-            let name = &*self.model.variable(requests.parameter).name;
-            let t = self.rust_type(&requests.types.read);
-            let method = ident(&names.take(&format!("{}_sender", snake(name)), ""));
-            let doc = format!(
-                " Returns the sender of `{name}`. Fails unless `unpair_{}` was called.",
-                requests.binding
-            );
-            let (_, sender) = requests.request_handles();
-            methods.push(accessor_method(&doc, &method, &quote!(#sender<#t>), name));
-        }
-        methods
+        variables
     }
 
-    /// Generates the method that returns the handle of a parameter's default resource, if that has one.
-    fn accessor(&self, instance: &Instance<'_>, slot: &Slot<'_>) -> Option<TokenStream> {
+    /// Describes a plain parameter, or returns `None` if the process uses several fixed entries of it.
+    fn exposed_parameter(&self, slot: &Slot<'_>) -> Option<ExposedVariable> {
+        let name = self.model.variable(slot.parameter).name;
+        let keys = slot.keys.as_deref();
+        let (part, rust_type) = match keys.filter(|_| slot.types.indices.len() == 1) {
+            Some([_]) => (
+                "process's entry of the ",
+                self.rust_type(&slot.usage.stored),
+            ),
+            Some(_) => return None,
+            None if self.is_slot(slot.usage.variable) => {
+                let whole = self.rust_type(&self.whole_type(slot.usage));
+                ("", quote!(rt::Slot<#whole>))
+            }
+            None => ("", self.rust_type(&self.whole_type(slot.usage))),
+        };
+        Some(ExposedVariable {
+            name,
+            method: self.resource_name(slot.parameter),
+            rust_type,
+            description: format!("{part}variable `{name}`"),
+            is_replaceable: true,
+        })
+    }
+
+    /// Generates the method that returns the sender of unpaired requests.
+    fn sender_accessor(&self, instance: &Instance<'_>, names: &mut NameSet) -> Option<TokenStream> {
+        let (requests, _) = instance.client()?;
+        let name = &*self.model.variable(requests.parameter).name;
+        let t = self.rust_type(&requests.types.read);
+        let method = ident(&names.take(&format!("{}_sender", snake(name)), ""));
+        let doc = format!(
+            " Returns the sender of `{name}`. Fails unless `unpair_{}` was called.",
+            requests.binding
+        );
+        let (_, sender) = requests.request_handles();
+        Some(accessor_method(&doc, &method, &quote!(#sender<#t>), name))
+    }
+
+    /// Generates the method that returns the handle of a `Requests` or a `Replies`.
+    fn queue_accessor(&self, instance: &Instance<'_>, slot: &Slot<'_>) -> Option<TokenStream> {
         let name = &*self.model.variable(slot.parameter).name;
         let read = self.rust_type(&slot.types.read);
         let write = self.rust_type(&slot.types.write);
         let (client, sender) = slot.request_handles();
-        let (doc, handle) = match (slot.mapping, slot.kind(), instance.client()) {
-            (None, ..) => {
-                let (part, stored) = match slot
-                    .keys
-                    .as_deref()
-                    .filter(|_| slot.types.indices.len() == 1)
-                {
-                    Some([_]) => (
-                        "the process's entry of ",
-                        self.rust_type(&slot.usage.stored),
-                    ),
-                    Some(_) => return None,
-                    None if self.is_slot(slot.usage.variable) => {
-                        let whole = self.rust_type(&self.whole_type(slot.usage));
-                        ("", quote!(rt::Slot<#whole>))
-                    }
-                    None => ("", self.rust_type(&self.whole_type(slot.usage))),
-                };
-                (
-                    format!(" Returns {part}the variable `{name}`."),
-                    quote!(rt::deploy::Variable<#stored>),
-                )
-            }
-            (_, Some(Kind::Requests), Some((_, replies))) => {
+        let (doc, handle) = match (slot.kind(), instance.client()) {
+            (Some(Kind::Requests), Some((_, replies))) => {
                 let reply = self.rust_type(&replies.types.write);
                 let partner = self.model.variable(replies.parameter).name;
                 let doc =
                     format!(" Returns the client that sends `{name}` and waits for `{partner}`.");
                 (doc, quote!(#client<#read, #reply>))
             }
-            (_, Some(Kind::Requests), None) => (
+            (Some(Kind::Requests), None) => (
                 format!(" Returns the sender of `{name}`."),
                 quote!(#sender<#read>),
             ),
-            (_, Some(Kind::Replies), None) => (
+            (Some(Kind::Replies), None) => (
                 format!(" Returns the receiver of `{name}`."),
                 quote!(rt::wiring::OutputReceiver<#write>),
             ),
-            (_, Some(Kind::Replies), Some((requests, _))) => (
+            (Some(Kind::Replies), Some((requests, _))) => (
                 format!(
                     " Returns the receiver of `{name}` after `unpair_{}`.",
                     requests.binding
@@ -320,6 +343,16 @@ impl Emitter<'_> {
             name,
         ))
     }
+}
+
+fn variable_accessor(variable: &ExposedVariable) -> TokenStream {
+    let mut doc = format!(" Returns the {}.", variable.description);
+    if variable.is_replaceable {
+        doc.push_str(" Fails if the program has replaced the resource.");
+    }
+    let t = &variable.rust_type;
+    let handle = quote!(rt::deploy::Variable<#t>);
+    accessor_method(&doc, &variable.method, &handle, &variable.name)
 }
 
 fn accessor_method(doc: &str, method: &Ident, handle: &TokenStream, name: &str) -> TokenStream {
