@@ -10,6 +10,10 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         mpcal_build::compile("sessions.tla")?;
     }
 
+    if cfg!(feature = "queries") {
+        mpcal_build::compile("workflows.tla")?;
+    }
+
     if cfg!(feature = "orders") {
         mpcal_build::compile("orders.tla")?;
         mpcal_build::compile(write_reliable_orders()?)?;
