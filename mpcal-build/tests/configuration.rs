@@ -7,6 +7,7 @@ mod contracts;
 mod crashes;
 mod distribute;
 mod effects;
+mod events;
 mod history;
 mod libraries;
 mod links;

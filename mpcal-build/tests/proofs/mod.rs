@@ -214,3 +214,10 @@ WholeBatch == Logged /\ \A s \in DOMAIN net[2] : pc[2] = "get" => net[2][s][1] =
         project.expect(&command, 1, &format!("invariant {name} is violated"));
     }
 }
+
+#[test]
+#[ignore = "needs z3: cargo xtask test --all"]
+fn a_proof_covers_steps_that_publish_events() {
+    let project = crate::events::project("keyed[self] := n; all := [count |-> n];");
+    project.expect("prove m.tla --invariant Bounded", 0, "proved: Bounded");
+}

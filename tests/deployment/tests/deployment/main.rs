@@ -38,6 +38,7 @@ mod payloads;
 #[cfg(unix)]
 mod program;
 mod progress;
+mod queries;
 mod ready_sets;
 mod relays;
 mod replication;
