@@ -5,6 +5,7 @@
 
 mod contracts;
 mod patterns;
+mod services;
 
 use fastrand::Rng;
 
@@ -29,7 +30,7 @@ pub(crate) fn generate(seed: u64) -> Model {
         _ => {}
     }
 
-    let mut patterns = patterns::ALL;
+    let mut patterns = [&patterns::ALL[..], &services::ALL].concat();
     generator.rng.shuffle(&mut patterns);
     for pattern in &patterns[..generator.rng.usize(2..=3)] {
         pattern(&mut generator);
@@ -155,7 +156,9 @@ impl Generator {
 
     /// Passes `parameter` to a process under one of two names, so that some processes get it twice.
     fn pass(&mut self, process: usize, parameter: &Parameter) -> String {
-        let suffix = if self.one_in(4) { "alias" } else { "" };
+        // The compiler refuses a second parameter for the same alarms.
+        let is_alias = self.one_in(4) && parameter.variable != "alarm";
+        let suffix = if is_alias { "alias" } else { "" };
         self.pass_as(
             process,
             parameter,

@@ -1,7 +1,8 @@
 //! The comparison of a history with the checked model, by depth-first search in the model's state graph.
 //!
 //! The model must take the history's steps and crashes in the same order. Unless all processes have terminated, steps
-//! that change no label must then lead to a deadlock. The judge knows nothing about any mapping macro.
+//! that change no label must then lead to a deadlock. A call may land in its world between any two of these.
+//! The judge knows nothing else about any mapping macro.
 
 use std::collections::{BTreeSet, HashSet};
 
@@ -12,6 +13,7 @@ use mpcal_runtime::value::{Data, Function, Value};
 
 use crate::graph::{Graph, StateId, Variables};
 use crate::history::Event;
+use crate::model::{STAMP, STAMP_UNIT, WORLD};
 
 /// The most pairs of a state and a position in the history that one search visits.
 const MAX_VISITS: usize = 20_000;
@@ -68,6 +70,7 @@ pub(crate) fn judge(graph: &mut Graph<impl Worker>, events: &[Event]) -> Result<
 
         // The macros list their faults last, and most steps have none.
         if let Some(event) = events.get(position) {
+            pending.extend(landings(graph, state)?.map(|next| (position, next)));
             pending.extend(
                 follow(graph, state, event)?
                     .into_iter()
@@ -118,6 +121,20 @@ pub(crate) fn judge(graph: &mut Graph<impl Worker>, events: &[Event]) -> Result<
     }))
 }
 
+/// Returns the states in which the model can be after one call has landed, which no history shows.
+fn landings(
+    graph: &mut Graph<impl Worker>,
+    state: StateId,
+) -> Result<impl Iterator<Item = StateId>> {
+    let edges = graph.edges(state)?;
+    let world = |state| graph.variables(state).get(WORLD);
+    let successors = edges.iter().map(|(_, next)| *next);
+    let landed: Vec<_> = successors
+        .filter(|next| world(*next) != world(state))
+        .collect();
+    Ok(landed.into_iter())
+}
+
 /// Returns the states in which the model can be after `event`.
 fn follow(graph: &mut Graph<impl Worker>, state: StateId, event: &Event) -> Result<Vec<StateId>> {
     let edges = graph.edges(state)?;
@@ -151,10 +168,18 @@ fn agrees(variables: &Variables, process: &Inspection) -> bool {
         value => Some(value),
     };
 
+    // The model's clock stands at 0, so only the shift of an instant is comparable.
+    let is_same = |name: &str, value: &Value| match (local(name), value) {
+        (Some(Value::Int(checked)), Value::Int(real)) if name.starts_with(STAMP) => {
+            checked / STAMP_UNIT == real / STAMP_UNIT
+        }
+        (checked, real) => checked == Some(real),
+    };
+
     process
         .variables
         .iter()
-        .all(|(name, value)| local(name) == Some(value))
+        .all(|(name, value)| is_same(name, value))
         && labels(variables)
             .get(&process.process)
             .is_some_and(|label| is_label(label, process.label))

@@ -7,6 +7,7 @@
 //!
 //! [`fuzz`] compiles the models in batches. Each batch is a program that links this library and calls [`run_batch`].
 
+mod bank;
 mod batch;
 mod campaign;
 mod erased;
@@ -16,6 +17,7 @@ mod history;
 mod judge;
 mod model;
 mod simulate;
+mod subscriber;
 mod tally;
 mod trial;
 

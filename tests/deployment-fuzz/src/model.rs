@@ -20,7 +20,19 @@ pub(crate) const JOB_COUNT: usize = 3;
 pub(crate) const MEMBER: usize = 2;
 
 /// The local variables. A step writes `$seen` for `seen1`, `seen2` and so on.
-pub(crate) const LOCALS: [&str; 3] = ["seen", "job", "asked"];
+pub(crate) const LOCALS: [&str; 5] = ["seen", "job", "asked", STAMP, TOLD];
+
+/// The local variable that holds an instant, shifted by a multiple of [`STAMP_UNIT`].
+pub(crate) const STAMP: &str = "stamp";
+
+/// A number of milliseconds that no run reaches, so that a shift can be told from the time.
+pub(crate) const STAMP_UNIT: i64 = 10_000_000;
+
+/// The local variable that counts the published events, and is the value of the latest.
+pub(crate) const TOLD: &str = "told";
+
+/// The world of the `Effect`, which is the sum of the arguments of the calls that have landed.
+pub(crate) const WORLD: &str = "balance";
 
 #[derive(Default)]
 pub(crate) struct Model {
@@ -91,7 +103,11 @@ impl Model {
         if self.processes.iter().any(|process| process.is_member) {
             text += "\\* @open\n";
         }
-        text += "CONSTANT Members\n(*\n--mpcal Fuzzed {\n";
+        text += "CONSTANT Members\n";
+        if self.globals.contains_key(WORLD) {
+            text += "Deposit(sum, amount) == {[world |-> sum + amount, result |-> sum + amount]}\n";
+        }
+        text += "(*\n--mpcal Fuzzed {\n";
 
         let mut imports = self.macros();
         if imports.remove(LOG) {

@@ -13,9 +13,11 @@ use mpcal_runtime::standard::ClientHandle;
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
+use crate::bank::Bank;
 use crate::erased::{AnyModel, FirstProcess, Wire};
 use crate::history::{Event, Recorder, has_terminated};
 use crate::model::{LOG, Model};
+use crate::subscriber::Subscriber;
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -34,7 +36,7 @@ pub(crate) struct Schedule {
 /// Returns the default layout of a model and, unless that has one node or replicas, a layout with two nodes merged.
 pub(crate) fn layouts(model: &Model, wire: Wire) -> Result<Vec<Cluster<Wire>>> {
     let mut rng = Rng::with_seed(model.seed);
-    let mut cluster = deployment(model, wire, 0).loopback(7000)?;
+    let mut cluster = deployment(model, wire, 0, &Subscriber::default()).loopback(7000)?;
     for (name, capacity) in &model.capacities {
         cluster = cluster.resource(name, |settings| settings.capacity = Some(*capacity));
     }
@@ -46,8 +48,10 @@ pub(crate) fn layouts(model: &Model, wire: Wire) -> Result<Vec<Cluster<Wire>>> {
         let milliseconds = if name == "tick" { 900..2000 } else { 200..1200 };
         cluster = cluster.timer(name, Duration::from_millis(rng.u64(milliseconds)));
     }
-    if model.globals.contains_key("service") {
-        cluster = cluster.resource("service", |settings| settings.timeout = Some(2 * SECOND));
+    for name in ["service", "bank"] {
+        if model.globals.contains_key(name) {
+            cluster = cluster.resource(name, |settings| settings.timeout = Some(2 * SECOND));
+        }
     }
 
     let mut ids: Vec<_> = cluster
@@ -119,8 +123,9 @@ pub(crate) fn simulate(
     model: &Model,
     cluster: &Cluster<Wire>,
     schedule: &Schedule,
+    subscriber: &Subscriber,
 ) -> (Vec<Event>, Option<Failure>) {
-    let deployment = deployment(model, *cluster.constants, schedule.seed);
+    let deployment = deployment(model, *cluster.constants, schedule.seed, subscriber);
     let recorder = Recorder::new(&cluster.nodes);
     let mut simulation = Simulation::new(schedule.seed);
     simulation.faults(Faults::none().with_during(Duration::ZERO));
@@ -188,7 +193,12 @@ async fn wait_until_quiet(recorder: &Recorder, limit: u32) {
     }
 }
 
-fn deployment(model: &Model, wire: Wire, seed: u64) -> Deployment<AnyModel> {
+fn deployment(
+    model: &Model,
+    wire: Wire,
+    seed: u64,
+    subscriber: &Subscriber,
+) -> Deployment<AnyModel> {
     let rng = Arc::new(Mutex::new(Rng::with_seed(seed)));
     let mut deployment = Deployment::<AnyModel>::default().constants(wire);
 
@@ -197,6 +207,19 @@ fn deployment(model: &Model, wire: Wire, seed: u64) -> Deployment<AnyModel> {
         deployment = deployment.call(binding, move |argument| {
             answer_call(argument, rng.lock().fork())
         });
+    }
+
+    let bank = Bank::default();
+    for binding in ["bank", "bankalias"] {
+        let (bank, rng) = (bank.clone(), rng.clone());
+        deployment = deployment.call(binding, move |amount| {
+            bank.clone().deposit(amount, rng.lock().fork())
+        });
+    }
+
+    if model.globals.contains_key("events") {
+        let subscriber = subscriber.clone();
+        deployment = deployment.serve_process(move |process| subscriber.clone().follow(process));
     }
     if model.globals.contains_key("requests") {
         deployment =

@@ -13,8 +13,9 @@ use crate::generate::generate;
 use crate::graph::Graph;
 use crate::history::Event;
 use crate::judge::{Difference, Verdict, judge};
-use crate::model::{JOB_COUNT, Model, configuration, library};
+use crate::model::{JOB_COUNT, Model, WORLD, configuration, library};
 use crate::simulate::{Schedule, layouts, simulate};
+use crate::subscriber::Subscriber;
 use crate::tally::{DEPLOYMENTS, DIFFERENCES, ERRORS, RUNS, Record};
 
 const RUNS_PER_DEPLOYMENT: u64 = 5;
@@ -56,9 +57,9 @@ fn test_model(model: &Model, wire: Wire, directory: &Path) -> Result<()> {
             report: directory.join(format!("m{}-{layout}.txt", model.seed)),
         };
 
-        // As in `verify`, the archetype engine checks a model that has neither crashes nor a cluster file.
+        // As in `verify`, the archetype engine checks a model that has no crashes, no effects and no cluster file.
         let is_default = layout == "default";
-        if is_default && model.crash_count == 0 {
+        if is_default && model.crash_count == 0 && !model.globals.contains_key(WORLD) {
             trial.run(
                 &Interpreted::new(&model.compile(JOB_COUNT)).map_err(|error| anyhow!(error))?,
             )?;
@@ -134,13 +135,17 @@ impl Trial<'_> {
         graph: &mut Graph<impl Worker>,
         schedule: &Schedule,
     ) -> Result<(Verdict, Vec<Event>)> {
-        let (events, failure) = simulate(self.model, self.cluster, schedule);
+        let subscriber = Subscriber::default();
+        let (events, failure) = simulate(self.model, self.cluster, schedule, &subscriber);
         let verdict = match failure {
             Some(failure) => Verdict::Different(Difference {
                 kind: "node failure",
                 detail: failure.to_string(),
             }),
-            None => judge(graph, &events)?,
+            None => match subscriber.difference(&events) {
+                Some(difference) => Verdict::Different(difference),
+                None => judge(graph, &events)?,
+            },
         };
         Ok((verdict, events))
     }
