@@ -34,7 +34,9 @@ EXTENDS Naturals, Sequences, TLC
 }
 *)
 
+Nil == CHOOSE x : x \notin Nat
+
 \* The simulator must follow the variable behind the clock to evaluate this.
-Ticks == now # FALSE
+Ticks == now # Nil
 Mailed == \A m \in InTransit(net[2]) : m.letter \in 1..3
 =============================================================================
