@@ -21,8 +21,9 @@ use crate::subscriber::Subscriber;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// The number of requests to each incarnation of a node. No process reads more, so none waits for a client.
-const REQUEST_COUNT: usize = 4;
+/// The number of requests to each incarnation of a node. Each waits for a second, so the client outlasts the pauses of
+/// any process, and none waits for it.
+const REQUEST_COUNT: usize = 40;
 
 /// The inputs of a run, apart from the deployment.
 #[derive(Clone)]
