@@ -51,7 +51,7 @@ async fn store(table: &TableHandle, keys: &[Str]) -> Result<f64> {
 
     let start = cpu_time();
     for key in keys {
-        requests.send(key.clone()).await;
+        requests.send(key.clone()).await?;
     }
     while table.query(|state| state.writes).await? < expected {
         tokio::time::sleep(Duration::from_millis(1)).await;
