@@ -1,4 +1,4 @@
-//! The actions in which the calls of an `Effect` land, such as `paymentsLands(call)` and `paymentsLandsLate(argument)`.
+//! The actions in which the calls of an `Effect` land, such as `paymentsLands` and `paymentsLandsLate`.
 //!
 //! They belong to no process, so a call can land after its caller has terminated, and after the faults have ended. Each
 //! awaited call has its own weak fairness. An orphan has none, and so may never land. It hides no deadlock, because it
@@ -63,17 +63,23 @@ impl EffectPrinter<'_> {
             ),
         ];
         let guard = format!("{call} \\in DOMAIN {pending}");
-        let body = self.landing(guard, &format!("{pending}[{call}]"), updates);
+        let body = self.landing(Some(guard), &format!("{pending}[{call}]"), updates);
 
-        let name = self.action_name("Lands");
+        let name = self.action_name("LandsAt");
         let head =
             format!("\\* An awaited call takes effect, and gets its result.\n{name}({call})");
         actions.definitions.append(definition(&head, &body));
-        let step = format!("\\E {call} \\in DOMAIN {pending} : {name}({call})");
-        actions.steps.push(TlaFormula::plain(step));
         actions
             .fairness
             .extend(self.uses.iter().map(|used| self.fairness(used, &name)));
+
+        let any = format!("\\E {call} \\in DOMAIN {pending} : {name}({call})");
+        self.add_step(
+            "Any awaited call takes effect.",
+            "Lands",
+            &TlaFormula::plain(any),
+            actions,
+        );
     }
 
     fn add_late_landing(&self, actions: &mut AddedActions) {
@@ -84,20 +90,31 @@ impl EffectPrinter<'_> {
             format!("[{orphans} EXCEPT ![{orphan}] = 1]"),
         )];
         let remaining = conditional(&repeated, self.without(orphans, &orphan));
-        let guard = format!("{orphan} \\in DOMAIN {orphans}");
-        let body = self.landing(guard, &orphan, vec![(orphans, remaining)]);
+        let body = self.landing(None, &orphan, vec![(orphans, remaining)]);
 
-        let name = self.action_name(LATE_LANDING_ACTION);
-        let head = format!("\\* An abandoned call takes effect.\n{name}({orphan})");
-        actions.definitions.append(definition(&head, &body));
-        let step = format!("\\E {orphan} \\in DOMAIN {orphans} : {name}({orphan})");
-        actions.steps.push(TlaFormula::plain(step));
+        let choice = format!("\\E {orphan} \\in DOMAIN {orphans} :");
+        let any = TlaFormula::Scoped(choice.into(), Box::new(body));
+        self.add_step(
+            "An abandoned call takes effect.",
+            LATE_LANDING_ACTION,
+            &any,
+            actions,
+        );
+    }
+
+    /// Adds `body` to `Next` under a name of its own. TLC would report a step below a quantifier over a variable as `Next`.
+    fn add_step(&self, comment: &str, suffix: &str, body: &TlaFormula, actions: &mut AddedActions) {
+        let name = self.action_name(suffix);
+        actions
+            .definitions
+            .append(definition(&format!("\\* {comment}\n{name}"), body));
+        actions.steps.push(TlaFormula::plain(name));
     }
 
     /// Returns the action that applies a call with `argument` to the world, and makes the `updates`.
     fn landing(
         &self,
-        guard: String,
+        guard: Option<String>,
         argument: &str,
         mut updates: Vec<(Symbol, Doc)>,
     ) -> TlaFormula {
@@ -118,15 +135,16 @@ impl EffectPrinter<'_> {
         let has_outcome = doc!["Assert(", outcomes, " # {}, \"", message, "\")"];
         let choice = doc!["\\E ", outcome, " \\in ", outcomes, " :"];
 
-        TlaFormula::And(vec![
-            TlaFormula::plain(guard),
+        let mut conjuncts = Vec::from_iter(guard.map(TlaFormula::plain));
+        conjuncts.extend([
             TlaFormula::at(has_outcome, origin),
             TlaFormula::Scoped(
                 choice.within(origin),
                 Box::new(TlaFormula::And(assignments.collect())),
             ),
             TlaFormula::plain(doc!["UNCHANGED ", tuple(&unchanged)]),
-        ])
+        ]);
+        TlaFormula::And(conjuncts)
     }
 
     /// Prints `Apply(world, argument)`.

@@ -1,14 +1,13 @@
 //! Nodes with an `Effect` and with history variables, in simulations and in trace validation.
 
 use std::fs;
-use std::io;
 use std::time::Duration;
 
 use mpcal_check::simulation::{self, Failure, Faults, Run, Simulation};
 use mpcal_check::trace::{self, Recording, ValidationOptions, Verdict};
 use mpcal_check::{Interpreted, ProgressCheck};
 use mpcal_runtime::StepLog;
-use mpcal_runtime::deploy::{Cluster, Deployment};
+use mpcal_runtime::deploy::Cluster;
 use tokio::time::sleep;
 
 use crate::simulation::{crashes, interpreted};
@@ -26,10 +25,10 @@ fn model(invariants: &str) -> Interpreted {
 
 /// Returns booths whose bank refuses every call of the first booth for its third trip. It says that all other trips were
 /// charged before, which the model's initial world does not allow.
-fn booths() -> (Deployment<tolls::Constants>, Cluster<tolls::Constants>) {
+fn booths() -> (tolls::Deployment, Cluster<tolls::Constants>) {
     let deployment = tolls::deployment().call_payments(|trip| async move {
         if trip == (1, 3) {
-            return Err(io::Error::other("the bank is down"));
+            return Err("the bank is down".into());
         }
         Ok(true)
     });
@@ -76,8 +75,7 @@ fn an_invariant_over_a_world_is_not_passed() {
 
 #[test]
 fn a_call_that_never_returns_is_a_hang() {
-    let deployment =
-        tolls::deployment().call_payments(|_| std::future::pending::<io::Result<bool>>());
+    let deployment = tolls::deployment().call_payments(|_| std::future::pending());
     let cluster = deployment.loopback(7000).unwrap().timer("tick", SECOND / 4);
     let mut simulation = Simulation::new(1);
     simulation.deploy_cluster(&deployment, &cluster);
