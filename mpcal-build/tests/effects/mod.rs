@@ -111,6 +111,20 @@ fn an_overwritten_call_may_land_last_or_never() {
 }
 
 #[test]
+fn a_call_can_fail_although_its_result_is_never_read() {
+    let lands = "<>(log = <<1>>)";
+    logger("a: service := 1;", 0, lands).expect("verify m.tla", 0, PASSED);
+    logger("a: service := 1;", 1, lands).expect("verify m.tla", 1, "serviceFails");
+
+    // The failure has spent the budget, and the read still gets its answer.
+    logger("a: service := 1; b: answer := service;", 1, "Termination").expect(
+        "verify m.tla",
+        0,
+        PASSED,
+    );
+}
+
+#[test]
 fn two_equal_orphans_can_both_land_late() {
     let body = "a: service := 1; b: service := 1; c: service := 2;";
     logger(body, 0, "[](log # <<2, 1, 1>>)").expect("verify m.tla", 1, "Property");

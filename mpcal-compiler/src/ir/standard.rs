@@ -266,7 +266,7 @@ table! {
     /// A call whose effect on the outside world the model describes.
     Effect: Row {
         has_world: true,
-        ..call("the service acts as {clause} does; a call lands unless it is abandoned, \
+        ..call("the service acts as {clause} does; a call lands unless it fails or is abandoned, \
                 and at most 2 abandoned calls with equal arguments are in flight")
     },
     /// The current time.
@@ -345,6 +345,11 @@ impl Standard {
     #[must_use]
     pub fn is_output(self) -> bool {
         matches!(self.kind(), Kind::Replies | Kind::Events)
+    }
+
+    /// Returns `true` if a process must not read the macro.
+    pub(crate) fn is_write_only(self) -> bool {
+        self.is_output() || matches!(self.kind(), Kind::Broadcast(_) | Kind::Batch(_))
     }
 
     /// Returns `true` if the macro chooses the moments at which its process crashes.

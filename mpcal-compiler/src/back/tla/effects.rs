@@ -3,6 +3,9 @@
 //! They belong to no process, so a call can land after its caller has terminated, and after the faults have ended. Each
 //! awaited call has its own weak fairness. An orphan has none, and so may never land. It hides no deadlock, because it
 //! lands only once, and no process reads the world.
+//!
+//! An awaited call can also fail in a step of its own, such as `paymentsFails`. If only a read could fail it, fairness
+//! would land every call whose result is never read.
 
 use super::crashes::free_name;
 use super::formula::TlaFormula;
@@ -36,6 +39,7 @@ pub(super) fn add_actions(
             uses: &uses,
         };
         printer.add_landing(actions);
+        printer.add_failure(actions);
         printer.add_late_landing(actions);
     }
 }
@@ -82,6 +86,36 @@ impl EffectPrinter<'_> {
         );
     }
 
+    fn add_failure(&self, actions: &mut AddedActions) {
+        let call = self.name("awaited");
+        let pending = self.variable(self.tables.pending);
+        let orphans = self.variable(self.tables.orphans);
+        let budget = self.model.mapping_macros[self.tables.mapping.index()].budget;
+        let budget = self.variable(budget.expect("an effect has a budget"));
+
+        let argument = format!("{pending}[{call}]");
+        let count = format!("IF {argument} \\in DOMAIN {orphans} THEN 2 ELSE 1");
+        let (assignments, unchanged) = self.assignments(vec![
+            (budget, format!("{budget} - 1").into()),
+            (pending, self.without(pending, &call)),
+            (
+                orphans,
+                format!("({argument} :> {count}) @@ {orphans}").into(),
+            ),
+        ]);
+
+        let mut conjuncts = vec![TlaFormula::plain(format!("{budget} > 0"))];
+        if let Some(flag) = self.model.environment.faults_ended {
+            conjuncts.push(TlaFormula::plain(format!("~{}", self.variable(flag))));
+        }
+        let choice = format!("\\E {call} \\in DOMAIN {pending} :");
+        conjuncts.push(TlaFormula::Scoped(choice.into(), Box::new(assignments)));
+        conjuncts.push(unchanged);
+
+        let comment = "An awaited call fails before it has taken effect.";
+        self.add_step(comment, "Fails", &TlaFormula::And(conjuncts), actions);
+    }
+
     fn add_late_landing(&self, actions: &mut AddedActions) {
         let orphan = self.name("orphan");
         let orphans = self.variable(self.tables.orphans);
@@ -122,11 +156,7 @@ impl EffectPrinter<'_> {
         let world = self.variable(self.uses[0].world);
         updates.insert(0, (world, format!("{outcome}.world").into()));
 
-        let mut unchanged = self.translator.variable_names.clone();
-        unchanged.retain(|name| updates.iter().all(|(updated, _)| updated != name));
-        let assignments = updates
-            .into_iter()
-            .map(|(name, value)| TlaFormula::plain(hang(format!("{name}' ="), value)));
+        let (assignments, unchanged) = self.assignments(updates);
 
         // A call without an outcome could wait for an orphan, which would then hide a deadlock.
         let origin = self.model.outcomes_of(self.tables.mapping).span;
@@ -138,13 +168,24 @@ impl EffectPrinter<'_> {
         let mut conjuncts = Vec::from_iter(guard.map(TlaFormula::plain));
         conjuncts.extend([
             TlaFormula::at(has_outcome, origin),
-            TlaFormula::Scoped(
-                choice.within(origin),
-                Box::new(TlaFormula::And(assignments.collect())),
-            ),
-            TlaFormula::plain(doc!["UNCHANGED ", tuple(&unchanged)]),
+            TlaFormula::Scoped(choice.within(origin), Box::new(assignments)),
+            unchanged,
         ]);
         TlaFormula::And(conjuncts)
+    }
+
+    /// Returns the conjunction of the `updates`, and the `UNCHANGED` of all other variables.
+    fn assignments(&self, updates: Vec<(Symbol, Doc)>) -> (TlaFormula, TlaFormula) {
+        let mut unchanged = self.translator.variable_names.clone();
+        unchanged.retain(|name| updates.iter().all(|(updated, _)| updated != name));
+        let assignments = updates
+            .into_iter()
+            .map(|(name, value)| TlaFormula::plain(hang(format!("{name}' ="), value)));
+
+        (
+            TlaFormula::And(assignments.collect()),
+            TlaFormula::plain(doc!["UNCHANGED ", tuple(&unchanged)]),
+        )
     }
 
     /// Prints `Apply(world, argument)`.

@@ -16,7 +16,6 @@ use crate::ir::contract::{CrashRule, violation};
 use crate::ir::resolved::{
     Argument, Expr, ExprKind, Initial, MappingMacro, Model, VariableId, VariableKind,
 };
-use crate::ir::standard::Kind;
 use crate::syntax::ast;
 
 /// The maximum number of operator definitions that the check follows from an initial value.
@@ -52,26 +51,30 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
         }
     }
     check_links(model, out);
-    check_event_reads(model, out);
+    check_reads(model, out);
 }
 
-/// Reports each read of a parameter that is mapped via `Events`.
-fn check_event_reads(model: &Model, out: &mut Diagnostics) {
-    let mut events = mapped(model);
-    events.retain(|_, macros| {
+/// Reports each read of a parameter whose macro only sends.
+fn check_reads(model: &Model, out: &mut Diagnostics) {
+    let mapped = mapped(model);
+    let sender = |parameter: &VariableId| {
+        let macros = mapped.get(parameter)?.iter();
         macros
-            .iter()
-            .any(|m| model.kind_of(*m) == Some(Kind::Events))
-    });
+            .filter_map(|id| model.mapping_macros[id.index()].standard)
+            .find(|standard| standard.is_write_only())
+    };
 
     let mut check_read = |e: &Expr| {
         if let ExprKind::Read(id, _) = &e.kind
-            && events.contains_key(id)
+            && let Some(standard) = sender(id)
         {
             let message = format!("`{}` cannot be read", model.variable(*id).name);
             out.push(
                 Diagnostic::error(Code::StandardMapping, e.span, message)
-                    .because("it is mapped via `Events`, which only subscribers receive")
+                    .because(format!(
+                        "it is mapped via `{}`, which only sends",
+                        standard.name()
+                    ))
                     .help("keep what the process needs in a variable of its own"),
             );
         }

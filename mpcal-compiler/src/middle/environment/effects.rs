@@ -6,7 +6,7 @@
 //! ```text
 //! write:         abandon the previous call; pending[key] := $value
 //! read "ok":     await key \in DOMAIN results; yield and remove results[key]
-//! other reads:   abandon the call
+//! other reads:   abandon the call, which is a fault unless the call has already failed and so is in neither table
 //! ```
 //!
 //! To abandon a call is to make it an orphan if it is pending, and otherwise to forget its result.
@@ -111,8 +111,11 @@ impl CallSteps<'_, '_> {
         success.splice(..hold, [has_landed, result, self.remove_entry(results)]);
 
         // A failure abandons the call even if a guard then rejects the answer.
-        let answer = failure.len() - 1;
-        failure.insert(answer, self.abandon());
+        let mut fault: Vec<_> = failure.drain(..failure.len() - 1).collect();
+        fault.push(self.abandon());
+        let tests = vec![self.has_entry(self.tables.pending), self.has_entry(results)];
+        let has_not_failed = self.builder.expr(ExprKind::Or(tests));
+        failure.insert(0, Step::If(has_not_failed, fault, Vec::new()));
     }
 
     fn rewrite_write(&mut self, write: &mut Vec<Step>) {
