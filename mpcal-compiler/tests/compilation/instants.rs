@@ -253,3 +253,44 @@ fn no_back_end_accepts_a_misuse_in_a_property() {
         assert!(model.report(false).contains("error[instant-use]"));
     }
 }
+
+#[test]
+fn the_duration_of_an_alarm_is_no_instant() {
+    for (setting, is_legal) in [
+        ("[at |-> now + 5]", true),
+        ("[after |-> now + 5]", false),
+        ("IF Limit > 1 THEN FALSE ELSE [after |-> w.deadline]", false),
+    ] {
+        check(
+            &[("STATEMENT", &format!("alarm[k] := {setting}"))],
+            is_legal,
+        );
+    }
+}
+
+#[test]
+fn an_effect_may_store_an_instant_but_no_property_may_inspect_it() {
+    for (formula, is_legal) in [
+        ("[](Len(world) < 2)", true),
+        (r"[](\A i \in DOMAIN world : world[i].deadline = 5)", false),
+        (
+            r"[](\A c \in DOMAIN servicePending : servicePending[c].deadline = 5)",
+            false,
+        ),
+    ] {
+        let edits = [
+            (
+                "Same(x) ==",
+                "Log(log, x) == {[world |-> Append(log, x), result |-> 1]}\nSame(x) ==",
+            ),
+            ("Replies, Call,", "Replies, Effect,"),
+            ("faults = 1,", "faults = 1, world = <<>>,"),
+            (
+                "Call(ref faults, {service[self].state})",
+                "Effect(ref faults, ref world, Log)",
+            ),
+            ("FORMULA", formula),
+        ];
+        check(&edits, is_legal);
+    }
+}

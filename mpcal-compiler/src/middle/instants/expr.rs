@@ -199,7 +199,11 @@ impl<'m> Analysis<'m> {
     }
 
     fn singleton(&mut self, element: &'m Expr) -> Taint {
-        let element = self.inspect(element, Misuse::SetElement);
+        let span = element.span;
+        let element = self.expr(element);
+        if !self.is_outcome(&element, &[]) {
+            self.forbid(&element, Misuse::SetElement, span);
+        }
         element.inside(&[Part::Element])
     }
 

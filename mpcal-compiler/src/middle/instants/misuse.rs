@@ -15,6 +15,8 @@ pub(super) enum Misuse {
     Difference,
     /// An arithmetic operation other than a shift.
     Arithmetic,
+    /// The duration of an alarm.
+    Duration,
     SetElement,
     Key,
     Choose,
@@ -43,6 +45,10 @@ impl Misuse {
             Self::Arithmetic => (
                 "an instant is used in arithmetic",
                 Some("an instant can only be shifted by a duration, as in `t + d` and `t - d`"),
+            ),
+            Self::Duration => (
+                "an instant is used as a duration",
+                Some("write `at` in place of `after`"),
             ),
             Self::SetElement => (
                 "an instant is put into a set",

@@ -6,8 +6,9 @@ use super::taint::{Part, Taint};
 use crate::base::source::Span;
 use crate::ir::normal::{Block, End, Step};
 use crate::ir::resolved::{
-    Argument, Expr, Initial, MappingMacroId, PathStep, VariableId, VariableKind,
+    Argument, Expr, ExprKind, Initial, MappingMacroId, PathStep, VariableId, VariableKind,
 };
+use crate::ir::standard::Kind;
 
 impl<'m> Analysis<'m> {
     /// Interprets every declaration and every critical section once.
@@ -122,7 +123,9 @@ impl<'m> Analysis<'m> {
                 let taint = self.expr(value);
 
                 // A standard macro is trusted with the values that it carries, but it computes with its arguments.
-                if self.is_standard_text(self.model.bound(*bound).span) {
+                if self.is_standard_text(self.model.bound(*bound).span)
+                    && !self.is_outcome(&taint, &[Part::Element])
+                {
                     self.forbid(&taint, Misuse::Inspection, value.span);
                 }
                 self.bind(*bound, taint);
@@ -147,8 +150,11 @@ impl<'m> Analysis<'m> {
                 span,
                 ..
             } => {
-                let value = self.expr(value);
-                self.write(*parameter, indices, &value, *span);
+                let taint = self.expr(value);
+                self.write(*parameter, indices, &taint, *span);
+                if self.is_alarm(*parameter) {
+                    self.check_duration(value);
+                }
             }
             Step::Assign {
                 variable,
@@ -183,6 +189,36 @@ impl<'m> Analysis<'m> {
                 self.steps(otherwise);
             }
             Step::Either(arms) => arms.iter().for_each(|arm| self.steps(arm)),
+        }
+    }
+
+    /// Returns `true` if each instant of `taint` is inside an outcome of an `Effect` at `prefix`.
+    ///
+    /// That macro needs its outcomes in a set, from which it only picks one. Any other use of the set has its own rule.
+    pub(super) fn is_outcome(&self, taint: &Taint, prefix: &[Part]) -> bool {
+        taint.instants().all(|(path, _)| {
+            let field = path.strip_prefix(prefix).and_then(<[Part]>::first);
+            matches!(field, Some(Part::Field(name)) if matches!(&**name, "world" | "result"))
+                && self.model.worlds().next().is_some()
+        })
+    }
+
+    fn is_alarm(&self, parameter: VariableId) -> bool {
+        let referents = self.referents_of(parameter).into_iter();
+        let mut mappings = referents.filter_map(|(_, mapping)| mapping);
+        mappings.any(|id| self.model.kind_of(id) == Some(Kind::Alarm))
+    }
+
+    /// Reports an instant in the normalized `setting` of an alarm, if that takes a duration. A node would wait for decades.
+    fn check_duration(&mut self, setting: &'m Expr) {
+        if let ExprKind::If(_, then, otherwise) = &setting.kind {
+            self.check_duration(then);
+            self.check_duration(otherwise);
+        } else if let ExprKind::Record(fields) = &setting.kind
+            && let [(_, kind), (_, time)] = &fields[..]
+            && matches!(kind.kind, ExprKind::Str(kind) if &*kind == "after")
+        {
+            self.inspect(time, Misuse::Duration);
         }
     }
 

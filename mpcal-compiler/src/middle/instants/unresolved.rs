@@ -84,6 +84,19 @@ impl Analysis<'_> {
             names.extend(origin(taint).map(|origin| (&*variable.name, origin)));
         }
 
+        // The translation copies the values that pass through a resource into variables that are named after it.
+        let of_world = model
+            .worlds()
+            .find_map(|world| origin(&self.variables[world.index()]));
+        let mut added = Vec::new();
+        for (variable, taint) in model.variables.iter().zip(&self.variables) {
+            for suffix in ["Held", "Pending", "Results", "Orphans"] {
+                let name = || format!("{}{suffix}", variable.name);
+                added.extend(origin(taint).or(of_world).map(|origin| (name(), origin)));
+            }
+        }
+        names.extend(added.iter().map(|(name, origin)| (&**name, *origin)));
+
         // The translation saves the variables of procedures in `stack`.
         for procedure in &model.procedures {
             for id in procedure.parameters.iter().chain(&procedure.locals) {
