@@ -167,7 +167,10 @@ pub(super) fn of_added(new: &Item) -> Finding {
             "`{}` is newly stored, and starts without messages",
             new.name
         ),
-        (Area::Storage, _) => format!(
+        (Area::Storage, Role::Alarms) => {
+            format!("`{}` is newly stored, and starts disarmed", new.name)
+        }
+        (Area::Storage, Role::Variable | Role::Archetype) => format!(
             "`{}` is newly stored, and starts with its initial value",
             new.name
         ),
@@ -193,7 +196,7 @@ pub(super) fn of_removed(old: &Item, added: &[&Item], model: &Model) -> Finding 
             .iter()
             .find(|new| *new.name == *short_name)
             .map(|new| new.span),
-        Role::Messages(_) | Role::Variable => model
+        Role::Messages(_) | Role::Variable | Role::Alarms => model
             .variables
             .iter()
             .find(|new| *new.name == *short_name)
@@ -219,10 +222,10 @@ pub(super) fn of_removed(old: &Item, added: &[&Item], model: &Model) -> Finding 
         ))
         .at(Version::New, Some(new.span)),
         (None, Some(span), Area::Storage) if old.is_declared || super::declares_storage(model) => {
-            let remedy = if old.role == Role::Variable || old.role == Role::Archetype {
-                "write `\\* @durable` above it"
-            } else {
-                "map it with `DurableLink`"
+            let remedy = match old.role {
+                Role::Variable | Role::Archetype => "write `\\* @durable` above it",
+                Role::Messages(_) => "map it with `DurableLink`",
+                Role::Alarms => "map it with `Alarm`",
             };
             finding(format!("`{name}` is no longer durable, so {effect}"))
                 .help(format!(

@@ -7,6 +7,7 @@ use mpcal_compiler::ir::resolved::{
     ArchetypeId, Argument, Model, Standard, VariableId, VariableKind,
 };
 use mpcal_compiler::ir::standard::{Delivery, Kind};
+use mpcal_compiler::ir::types::Type;
 use mpcal_compiler::middle::infer::TypedModel;
 use mpcal_compiler::middle::readers;
 
@@ -40,6 +41,8 @@ pub(super) enum Role {
     /// Messages, with their standard link if the model uses one.
     Messages(Option<Standard>),
     Variable,
+    /// The deadlines of one parameter.
+    Alarms,
     /// The label and the local variables of an archetype.
     Archetype,
 }
@@ -234,6 +237,19 @@ fn parameter_items(
             }
             Some(None) if mapping.kind() == Some(Kind::MessageSet) => {
                 found.push(item(Area::Wire, role, true, variable, ""));
+            }
+            Some(None) if mapping.kind() == Some(Kind::Alarm) => {
+                // The log has each parameter's deadlines, as one function from its indices.
+                let index = match &sides.indices[..] {
+                    [index] => index.clone(),
+                    indices => Type::Tuple(indices.to_vec()),
+                };
+                let deadlines = Type::Function(Box::new(index), Box::new(Type::Int));
+                found.push(Item {
+                    indices: Vec::new(),
+                    values: [Some(layouts.of(&deadlines)), None],
+                    ..item(Area::Storage, Role::Alarms, true, parameter, "")
+                });
             }
             // No other macro carries the model's values between nodes. A broadcast sends the messages of its link.
             Some(None) => {}

@@ -78,14 +78,12 @@ pub(super) fn findings(
                 after.span,
             );
         }
-        for alarm in alarms(old, before).difference(&alarms(new, after)) {
+        for alarm in alarms(new, after).difference(&alarms(old, before)) {
             add(
                 format!(
-                    "`{name}` has no alarm `{alarm}` any more, so a stored deadline never fires"
+                    "the new alarm `{alarm}` of `{name}` starts disarmed, so a restarted process that waits for it may never continue"
                 ),
-                format!(
-                    "keep the parameter's name, or upgrade while no alarm is armed and pass `--ignore {name}`"
-                ),
+                format!("arm it for the stored state too, and pass `--ignore {name}`"),
                 Version::New,
                 after.span,
             );

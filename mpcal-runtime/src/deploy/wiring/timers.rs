@@ -84,7 +84,7 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         };
         self.bind(survey, |usage, Start { core, .. }| {
             let name = core.stored_name(&usage.own_pattern(), Some(&usage.id))?;
-            Ok(adapt(Alarms::<I, W>::new(&core.wal()?, &name)?))
+            Ok(adapt(Alarms::<I, W>::new(&core.wal_for(&name)?, &name)?))
         })
     }
 

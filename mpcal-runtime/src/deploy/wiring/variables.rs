@@ -116,7 +116,7 @@ impl<T: Data> Variable<T> {
         (self.view.of_version(&version), next)
     }
 
-    /// Returns the newest value that a crash cannot undo, without waiting.
+    /// Returns the value after the newest durable step, without waiting.
     ///
     /// The value includes the write of every step whose reply or event has arrived.
     #[must_use]

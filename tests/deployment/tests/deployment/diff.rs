@@ -402,3 +402,29 @@ fn edits_that_leave_the_types_of_plain_variables_alone_are_reported() {
         "has no call `scan`",
     );
 }
+
+#[test]
+fn alarms_are_stored_state() {
+    let text = r"--mpcal M {
+        import Alarm, Timer;
+        \* @durable
+        archetype A(ref due[_]) { set: due[1] := [after |-> 5]; wait: await due[1]; }
+        variables due = [k \in {1} |-> {}]; budget = 0;
+        process (p = 1) == instance A(ref due[_]) mapping due[_] via Alarm(ref budget, TRUE);
+    }";
+    let compare =
+        |old: &str, new: &str| messages([old, new].map(|text| (text, "CONSTANT N = 1"))).concat();
+    assert_eq!(compare(text, text), "");
+
+    let timer = text
+        .replace("Alarm(ref budget, TRUE)", "Timer")
+        .replace("[after |-> 5]", "TRUE")
+        .replace("|-> {}", "|-> FALSE");
+    assert!(compare(&timer, text).contains("starts disarmed"));
+    assert!(compare(text, &timer).contains("`A.due` is no longer durable"));
+
+    let by_name = text
+        .replace("due[1]", r#"due["a"]"#)
+        .replace("{1}", r#"{"a"}"#);
+    assert!(compare(text, &by_name).contains("Str"));
+}
