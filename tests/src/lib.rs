@@ -113,12 +113,12 @@ pub fn example_directory(name: &str) -> PathBuf {
 /// Returns the example models that can run indefinitely.
 ///
 /// This excludes the example with a seam: the messages that cross the seam are bounded for model checking. So are the
-/// scheduler's requests.
+/// requests of the scheduler and of the workflow engine.
 pub fn endless_examples() -> impl Iterator<Item = PathBuf> {
     examples()
         .into_iter()
         .filter(|path| !path.with_file_name("agreement.tla").is_file())
-        .filter(|path| name(path) != "scheduler")
+        .filter(|path| !matches!(name(path), "saga" | "scheduler"))
 }
 
 /// Returns the file name of `path` without its extension.

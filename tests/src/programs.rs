@@ -18,14 +18,14 @@ const CI_EXAMPLES: [&str; 4] = ["dqueue", "locksvc", "proxy", "raftkv"];
 
 /// Returns the sorted names of all examples that are programs, whether or not they are built.
 ///
-/// The scheduler is left out. It has a generated node's command line instead of a workload, and tests of its own.
+/// `saga` and `scheduler` are left out. Each has a generated node's command line instead of a workload, and tests of its own.
 #[must_use]
 pub fn names() -> Vec<String> {
     let programs = crate::example_directories()
         .into_iter()
         .filter(|directory| directory.join("src/main.rs").is_file());
     programs
-        .filter(|directory| !directory.ends_with("scheduler"))
+        .filter(|directory| !matches!(crate::name(directory), "saga" | "scheduler"))
         .map(|directory| crate::name(&directory).to_owned())
         .collect()
 }

@@ -87,7 +87,6 @@ const RUNS: &[Run] = &[
     example("shcounter", 300, ["--counts #", "NumNodes = 3 Counts = *", "--open wishes"]),
     example("shopcart", 4_000, ["--changes #", "NumNodes = 3 Items = {} Changes = * Crashes = *", "--open wishes"]),
     example("simplex", 1_000, ["--slot-timeout 5 --entries #", "NumNodes = 4 NumSlots = SLOTS NumReaders = 4 Hasty = {EACH} Silent = {} Liars = {4} Values = {ENTRIES \"lies\", \"forged\", \"\"}", "--open wish"]),
-    example("transfers", 1_500, ["--payments # --kills 3", "NumBranches = 3 Opening = 100 Amounts = {1, 2, 3} Payments = * Crashes = *", ""]),
 ];
 
 impl Run {

@@ -62,14 +62,6 @@ const RUNS: &[Run] = &[
         steps: 280,
         ..RUN
     },
-    // Each branch is an operating system process, and some are killed.
-    Run {
-        example: "transfers",
-        arguments: "--payments 60 --kills 3",
-        constants: "NumBranches = 3 Opening = 100 Amounts = {1, 2, 3} Payments = 100000 Crashes = 100",
-        steps: 500,
-        ..RUN
-    },
     Run {
         example: "echo",
         constants: "NumCallers = 3 Rounds = 1000",

@@ -139,8 +139,8 @@ fn compare(tools: &Tools, directory: &Path, model: &str, config: &str, seconds: 
 /// `VIEW` makes the result depend on which of several states is found first, which is nondeterministic with two
 /// workers.
 #[rustfmt::skip]
-const SKIPPED_CONFIGS: [&str; 21] = [
-    "dqueue", "loadbalancer", "shopcart", "transfers", "consensus",
+const SKIPPED_CONFIGS: [&str; 20] = [
+    "dqueue", "loadbalancer", "shopcart", "consensus",
     "raftkv", "pre-vote", "sessions", "forgotten", "trailing", "transfer", "members", "reads", "old-terms", "trace",
     "leases", "lease-transfer", "liveness", "lost-disk", "single", "forwarding",
 ];

@@ -479,11 +479,11 @@ const FAULTS: &[Fault] = &[
         expected_error: "Invariant Exact is violated",
     },
     Fault {
-        example: "transfers",
-        // A crash resets a branch's account.
-        text: "\\* @durable",
-        replacement: "",
-        expected_error: "Invariant MoneyIsKept is violated",
+        example: "saga",
+        // Each attempt has its own idempotency key.
+        text: "<<w.id, w.step>>",
+        replacement: "<<w.id, w.step, w.attempt>>",
+        expected_error: "Invariant NeverChargedTwice is violated",
     },
 ];
 
@@ -498,7 +498,6 @@ fn directory_of(model: &str) -> PathBuf {
 /// original configuration.
 const SMALLER_CONSTANTS: &[(&str, &str)] = &[
     ("Changes = 3", "Changes = 2"),
-    ("Payments = 3", "Payments = 2"),
     ("NumItems = 5", "NumItems = 3"),
 ];
 

@@ -32,7 +32,6 @@ fn every_example_runs_end_to_end() {
         ("shcounter", "no number was handed out twice"),
         ("shopcart", "every cart is the same"),
         ("simplex", "every honest node has the same log"),
-        ("transfers", "no money was lost, and none was made"),
     ]);
     let examples = programs::names();
     assert!(
@@ -52,7 +51,7 @@ fn every_example_runs_end_to_end() {
 
 /// For each example: a node of its `cluster.toml`, a line to type there, and a part of the answer. A node without an
 /// answer prints nothing, and exits when its work is done.
-const SESSIONS: [(&str, &str, &str, &str); 15] = [
+const SESSIONS: [(&str, &str, &str, &str); 14] = [
     ("bracha", "node-1", "\"hello\"", "hello"),
     ("counter", "server-1", "vote 1", "votes |-> 1"),
     ("dqueue", "producer", "", ""),
@@ -67,7 +66,6 @@ const SESSIONS: [(&str, &str, &str, &str); 15] = [
     ("shcounter", "node-1", "{\"requestId\": 7}", "\"number\":1"),
     ("shopcart", "node-1", "put milk", "cart: milk"),
     ("simplex", "node-1", "", "news"),
-    ("transfers", "branch-1", "pay 2 30", "70 1 0"),
 ];
 
 #[test]

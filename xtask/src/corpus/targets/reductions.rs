@@ -26,11 +26,11 @@ const MODELS: [(&str, &[(&str, u32)]); 18] = [
     ("pbkv/pbkv", &[("Commands", 5)]),
     ("proxy/proxy", &[("NumBackends", 5)]),
     ("replicatedkv/replicatedkv", &[("Commands", 6)]),
+    ("saga/saga", &[("MaxRequests", 3)]),
     ("scheduler/scheduler", &[]),
     ("shcounter/shcounter", &[("NumNodes", 4)]),
     ("shopcart/shopcart", &[("Changes", 4)]),
     ("simplex/simplex", &[("NumSlots", 4)]),
-    ("transfers/transfers", &[("NumBranches", 6)]),
 ];
 
 /// Copies a model with these constants. Its `PROPERTY` is left out, because liveness rules out every reduction.

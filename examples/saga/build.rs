@@ -1,0 +1,5 @@
+//! Compiles `saga.tla` to Rust.
+
+fn main() {
+    mpcal_build::build("saga.tla");
+}
