@@ -109,7 +109,7 @@ impl<E: Data> Subscription<E> {
     pub async fn receive(&mut self) -> Result<E, SubscriptionEnd> {
         tokio::task::coop::consume_budget().await;
         loop {
-            self.state?;
+            self.state.as_ref().map_err(|end| *end)?;
 
             // The flag is read first, so that no event from before the stop is missed.
             let is_stopped = self.stop.is_stopped();
