@@ -13,7 +13,7 @@ const HOUR: i64 = 3_600_000;
 type Table = Alarms<i64, Value>;
 
 fn open(directory: &Path) -> (Wal, Table) {
-    let wal = Wal::open(&directory.join("node.wal"), &WalConfig::default()).unwrap();
+    let wal = Wal::open(directory.join("node.wal"), &WalConfig::default()).unwrap();
     let alarms = Alarms::new(&wal, "alarm").unwrap();
     (wal, alarms)
 }
