@@ -223,7 +223,7 @@ fn any_other_use_is_an_error_at_its_place() {
         ("sent[from]>>", "net[self]>>", "reads `net`", "net[self]"),
         (
             receiver,
-            &format!("{receiver} mapping seen via Replies"),
+            &format!("{receiver} mapping seen via Plain"),
             "is used by a mapping macro",
             "ref seen",
         ),
@@ -240,7 +240,8 @@ fn any_other_use_is_an_error_at_its_place() {
             "{}",
         ),
     ] {
-        let model = edited(old, new).replace("import ReliableLink", "import ReliableLink, Replies");
+        let plain = "import ReliableLink; mapping macro Plain { read { yield $variable; } write { yield $value; } }";
+        let model = edited(old, new).replace("import ReliableLink;", plain);
         let compilation = compile(&model, false);
         assert!(compilation.normal().is_none(), "{new}");
 

@@ -263,8 +263,15 @@ async fn handles_fail_after_a_kill_and_do_not_prevent_the_restart() -> Result<()
     count(&old, 1).await?;
     old.query(|_| ()).await?;
 
+    // The killed node releases its log only once its threads have ended.
     running.kill(1_i64)?;
-    tally::deployment().restart(&mut running, 1_i64).await?;
+    let deployment = tally::deployment();
+    let restarted = async {
+        while deployment.restart(&mut running, 1_i64).await.is_err() {
+            sleep(SECOND / 100).await;
+        }
+    };
+    timeout(LIMIT, restarted).await?;
     let new: CounterHandle = running.process(1)?;
     assert_eq!(new.query(|state| state.total).await?, 1);
 
