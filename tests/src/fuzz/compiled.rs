@@ -8,6 +8,7 @@ use std::fmt::Write;
 use std::process::Command;
 
 use mpcal_build::Config;
+use parking_lot::Mutex;
 
 use crate::expressions::without_operators;
 use crate::scratch::Scratch;
@@ -72,6 +73,10 @@ pub fn evaluate(modules: &[&str], texts: &[String]) -> Vec<Result<String, String
             }
         }
     }
+
+    // The tests of one executable share the crate's directory.
+    static DIRECTORY: Mutex<()> = Mutex::new(());
+    let _lock = DIRECTORY.lock();
     let scratch = Scratch::new(
         &root().join("target/tmp").display().to_string(),
         "expressions",
