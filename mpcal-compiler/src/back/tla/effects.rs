@@ -194,7 +194,7 @@ impl EffectPrinter<'_> {
         let world = self.uses[0].world;
         let mut names = self.translator.context(None, None).names;
 
-        // The printer spells variables as it is told, so any of them can stand for the argument.
+        // The name table maps a variable to any text, so a variable serves as the argument's placeholder.
         let placeholder = self.tables.pending;
         names
             .variables
