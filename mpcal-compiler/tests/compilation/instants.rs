@@ -260,6 +260,9 @@ fn the_duration_of_an_alarm_is_no_instant() {
         ("[at |-> now + 5]", true),
         ("[after |-> now + 5]", false),
         ("IF Limit > 1 THEN FALSE ELSE [after |-> w.deadline]", false),
+        ("[after |-> since] || copied := 0", false),
+        ("[after |-> now] || copied := 0", false),
+        ("[after |-> Len(log)] || copied := 0", true),
     ] {
         check(
             &[("STATEMENT", &format!("alarm[k] := {setting}"))],

@@ -50,6 +50,8 @@ pub(super) struct Analysis<'m> {
     /// The names that the current step or operator has bound.
     pub(super) bounds: HashMap<BoundId, Taint>,
     pub(super) let_operators: HashMap<BoundId, &'m LetDefinition>,
+    /// The values that simultaneous assignments compute before their first write.
+    pub(super) temporaries: HashMap<BoundId, &'m Expr>,
     pub(super) access: Option<MappedAccess>,
     /// `true` inside a stuttering action of the specification, where `UNCHANGED` is an assignment and not a test.
     pub(super) is_stuttering: bool,
@@ -85,6 +87,7 @@ impl<'m> Analysis<'m> {
             has_diverged: false,
             bounds: HashMap::new(),
             let_operators: HashMap::new(),
+            temporaries: HashMap::new(),
             access: None,
             is_stuttering: false,
             call_site: None,

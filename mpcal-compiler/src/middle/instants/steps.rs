@@ -119,8 +119,15 @@ impl<'m> Analysis<'m> {
 
     fn step(&mut self, step: &'m Step) {
         match step {
-            Step::Let { bound, value, .. } => {
+            Step::Let {
+                bound,
+                value,
+                author,
+            } => {
                 let taint = self.expr(value);
+                if !author {
+                    self.temporaries.insert(*bound, value);
+                }
 
                 // A standard macro is trusted with the values that it carries, but it computes with its arguments.
                 if self.is_standard_text(self.model.bound(*bound).span)
@@ -211,7 +218,11 @@ impl<'m> Analysis<'m> {
 
     /// Reports an instant in the normalized `setting` of an alarm, if that takes a duration. A node would wait for decades.
     fn check_duration(&mut self, setting: &'m Expr) {
-        if let ExprKind::If(_, then, otherwise) = &setting.kind {
+        if let ExprKind::Bound(name) = &setting.kind
+            && let Some(value) = self.temporaries.get(name).copied()
+        {
+            self.check_duration(value);
+        } else if let ExprKind::If(_, then, otherwise) = &setting.kind {
             self.check_duration(then);
             self.check_duration(otherwise);
         } else if let ExprKind::Record(fields) = &setting.kind
