@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use super::bodies;
+use super::standard_mapping::check_uniform_arguments;
 use crate::base::diagnostic::{Code, Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::front::resolve::each_inside;
 use crate::ir::alarms::is_setting;
-use crate::ir::resolved::referents::Referents;
 use crate::ir::resolved::{Argument, Model, Stmt, StmtKind, Target, VariableId};
 use crate::ir::standard::Kind;
 
@@ -18,7 +18,13 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
     }
 
     check_variables(model, out);
-    check_arguments(model, &alarms, out);
+    check_uniform_arguments(
+        model,
+        &alarms,
+        Model::is_alarm,
+        ("Alarm", "sets an alarm"),
+        out,
+    );
     check_assignments(model, &alarms, out);
 }
 
@@ -51,26 +57,6 @@ fn check_variables(model: &Model, out: &mut Diagnostics) {
             error(span, format!("`{name}` already holds alarms"))
                 .because("a node stores a process's alarms with the one parameter that is mapped via `Alarm`")
                 .help("give this parameter a variable of its own"),
-        );
-    }
-}
-
-fn check_arguments(model: &Model, alarms: &BTreeSet<VariableId>, out: &mut Diagnostics) {
-    let referents = Referents::new(model);
-    for &id in alarms {
-        if referents.of(id).all(|referent| model.is_alarm(referent)) {
-            continue;
-        }
-
-        let parameter = model.variable(id);
-        let message = format!(
-            "only some arguments of `{}` are mapped via `Alarm`",
-            parameter.name
-        );
-        out.push(
-            error(parameter.span, message)
-                .because("an assignment to this parameter sets an alarm")
-                .help("pass an `Alarm` in every instance and call"),
         );
     }
 }

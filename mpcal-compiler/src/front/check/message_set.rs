@@ -3,13 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::bodies;
-use super::standard_mapping::{Contents, check_budget, wrong_initial};
+use super::standard_mapping::{Contents, check_budget, check_uniform_arguments, wrong_initial};
 use crate::base::diagnostic::{Code, Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::front::resolve::each_inside;
 use crate::ir::message_sets::{SetUse, is_send};
 use crate::ir::production;
-use crate::ir::resolved::referents::Referents;
 use crate::ir::resolved::{Argument, Initial, Model, Stmt, StmtKind, Target, VariableId};
 
 pub(super) fn check(model: &Model, out: &mut Diagnostics) {
@@ -25,7 +24,8 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
     }
 
     let sets = model.set_parameters();
-    check_arguments(model, &sets, out);
+    let meaning = ("MessageSet", "is compiled as a send");
+    check_uniform_arguments(model, &sets, Model::is_set, meaning, out);
     check_assignments(model, &sets, out);
 }
 
@@ -108,27 +108,6 @@ fn check_views(model: &Model, used: &SetUse<'_>, all: &[SetUse<'_>], out: &mut D
             error(clause, message)
                 .and(span, "the variable is initialized here")
                 .help(format!("write `{name} = <<>>`")),
-        );
-    }
-}
-
-/// Reports each parameter that stands for a set of messages in only some instances or calls.
-fn check_arguments(model: &Model, sets: &BTreeSet<VariableId>, out: &mut Diagnostics) {
-    let referents = Referents::new(model);
-    for &id in sets {
-        if referents.of(id).all(|referent| model.is_set(referent)) {
-            continue;
-        }
-
-        let parameter = model.variable(id);
-        let message = format!(
-            "only some arguments of `{}` are mapped via `MessageSet`",
-            parameter.name
-        );
-        out.push(
-            error(parameter.span, message)
-                .because("an assignment to this parameter is compiled as a send")
-                .help("pass a `MessageSet` in every instance and call"),
         );
     }
 }

@@ -6,6 +6,8 @@
 //! A build has no interpreter, so this check refuses only an initial value whose syntax shows that it has the wrong type.
 //! `eval::contracts` evaluates the others.
 
+use std::collections::BTreeSet;
+
 use super::bodies;
 use super::eager_read::mapped;
 use crate::base::diagnostic::{Code, Diagnostic, Diagnostics};
@@ -13,6 +15,7 @@ use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::front::resolve::{each_expr, each_inside};
 use crate::ir::contract::{CrashRule, violation};
+use crate::ir::resolved::referents::{Referent, Referents};
 use crate::ir::resolved::{
     Argument, Expr, ExprKind, Initial, MappingMacro, Model, VariableId, VariableKind,
 };
@@ -347,4 +350,34 @@ fn is_empty_tuple(e: &Expr) -> bool {
 
 fn is_empty_set(e: &Expr) -> bool {
     matches!(&e.kind, ExprKind::Set(items) if items.is_empty())
+}
+
+/// Reports each of `parameters` that is mapped via the macro `name` in only some instances or calls. `effect` says what an
+/// assignment through that macro does.
+pub(super) fn check_uniform_arguments(
+    model: &Model,
+    parameters: &BTreeSet<VariableId>,
+    is_mapped: fn(&Model, Referent) -> bool,
+    (name, effect): (&str, &str),
+    out: &mut Diagnostics,
+) {
+    let referents = Referents::new(model);
+    for &id in parameters {
+        if referents.of(id).all(|referent| is_mapped(model, referent)) {
+            continue;
+        }
+
+        let parameter = model.variable(id);
+        let message = format!(
+            "only some arguments of `{}` are mapped via `{name}`",
+            parameter.name
+        );
+        out.push(
+            Diagnostic::error(Code::StandardMapping, parameter.span, message)
+                .because(format!("an assignment to this parameter {effect}"))
+                .help(format!(
+                    "map its argument via `{name}` in every instance and call"
+                )),
+        );
+    }
 }
