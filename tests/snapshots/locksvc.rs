@@ -45,7 +45,7 @@ mod model {
     rt::wiring::deployment!(Deployment);
 
     impl Deployment {
-        /// Replaces the standard resource of `network`, a `BoundedLink`.
+        /// Replaces the resource of `network` that comes with `BoundedLink`.
         #[must_use]
         pub fn bind_network<
             T: BoundedLink<Index = i64, Read = Message, Write = Message>,

@@ -73,7 +73,7 @@ mod model {
             Self(self.0.bind_own("state", make))
         }
 
-        /// Replaces the standard resource of `reports`, a `LossyLink`. It needs no index, as only `self` is used.
+        /// Replaces the resource of `reports` that comes with `LossyLink`. It needs no index, as only `self` is used.
         #[must_use]
         pub fn bind_coordinator_reports<
             T: LossyLink<
@@ -90,7 +90,7 @@ mod model {
             Self(self.0.bind_own("coordinator_reports", make))
         }
 
-        /// Replaces the standard resource of `grants`, a `LossyLink`.
+        /// Replaces the resource of `grants` that comes with `LossyLink`.
         #[must_use]
         pub fn bind_coordinator_grants<
             T: LossyLink<Index = i64, Read = Grant, Write = Grant>,
@@ -103,7 +103,7 @@ mod model {
             Self(self.0.bind("coordinator_grants", make))
         }
 
-        /// Replaces the standard resource of `overdue`, a `Timeout`.
+        /// Replaces the resource of `overdue` that comes with `Timeout`.
         #[must_use]
         pub fn bind_overdue<T: Timeout<Index = i64, Read = bool, Write = bool>>(
             self,
@@ -114,7 +114,7 @@ mod model {
             Self(self.0.bind("overdue", make))
         }
 
-        /// Replaces the standard resource of `requests`, a `Requests`.
+        /// Replaces the resource of `requests` that comes with `Requests`.
         #[must_use]
         pub fn bind_requests<T: Requests<Index = (), Read = Request, Write = Request>>(
             self,
@@ -125,7 +125,7 @@ mod model {
             Self(self.0.bind("requests", make))
         }
 
-        /// Replaces the standard resource of `replies`, a `Replies`.
+        /// Replaces the resource of `replies` that comes with `Replies`.
         #[must_use]
         pub fn bind_replies<T: Replies<Index = (), Read = Reply, Write = Reply>>(
             self,
@@ -136,7 +136,7 @@ mod model {
             Self(self.0.bind("replies", make))
         }
 
-        /// Replaces the standard resource of `reports`, a `LossyLink`.
+        /// Replaces the resource of `reports` that comes with `LossyLink`.
         #[must_use]
         pub fn bind_worker_reports<
             T: LossyLink<Index = i64, Read = Message, Write = Message>,
@@ -149,7 +149,7 @@ mod model {
             Self(self.0.bind("worker_reports", make))
         }
 
-        /// Replaces the standard resource of `grants`, a `LossyLink`. It needs no index, as only `self` is used.
+        /// Replaces the resource of `grants` that comes with `LossyLink`. It needs no index, as only `self` is used.
         #[must_use]
         pub fn bind_worker_grants<
             T: LossyLink<Index: rt::wiring::OwnIndex<i64>, Read = Grant, Write = Grant>,
@@ -162,7 +162,7 @@ mod model {
             Self(self.0.bind_own("worker_grants", make))
         }
 
-        /// Replaces the standard resource of `poll`, a `Timeout`.
+        /// Replaces the resource of `poll` that comes with `Timeout`.
         #[must_use]
         pub fn bind_poll<T: Timeout<Index = (), Read = bool, Write = bool>>(
             self,
@@ -173,7 +173,7 @@ mod model {
             Self(self.0.bind("poll", make))
         }
 
-        /// Replaces the standard resource of `execute`, a `Call`.
+        /// Replaces the resource of `execute` that comes with `Call`.
         #[must_use]
         pub fn bind_execute<T: Call<Index = (), Read = ResultRecord, Write = Grant>>(
             self,

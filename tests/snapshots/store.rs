@@ -91,7 +91,7 @@ mod model {
             Self(self.0.bind("decided", make))
         }
 
-        /// Replaces the standard resource of `crash`, a `Crash`.
+        /// Replaces the resource of `crash` that comes with `Crash`.
         #[must_use]
         pub fn bind_crash<T: Crash<Index = (), Read = bool, Write = bool>>(
             self,

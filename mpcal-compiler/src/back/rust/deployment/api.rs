@@ -103,13 +103,10 @@ impl Emitter<'_> {
             slot.standard,
         ) {
             (None, _) => format!(" Replaces the storage of the plain variable `{parameter}`."),
-            (Some(mapping), Some(_)) => {
-                format!(" Replaces the standard resource of `{parameter}`, a `{mapping}`.")
-            }
-            (Some(mapping), None) if slot.resource.is_some() => {
+            (Some(mapping), standard) if standard.is_some() || slot.resource.is_some() => {
                 format!(" Replaces the resource of `{parameter}` that comes with `{mapping}`.")
             }
-            (Some(mapping), None) => {
+            (Some(mapping), _) => {
                 format!(" Supplies the resource of `{parameter}`, which is mapped via `{mapping}`.")
             }
         };
