@@ -8,12 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::marker::PhantomData;
 use std::sync::{Arc, Weak};
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::task::AbortHandle;
 
+use super::wall_clock::unix_millis;
 use crate::base::error::{Error, StepResult};
 use crate::host;
 use crate::resource::Durable;
@@ -67,12 +68,6 @@ struct Change {
     staged: Option<Deadline>,
 }
 
-/// Returns the wall clock's time since the Unix epoch.
-fn time_since_epoch() -> Duration {
-    let elapsed = host::time_of_day().duration_since(UNIX_EPOCH);
-    elapsed.unwrap_or_default()
-}
-
 /// Returns the deadline that `setting` asks for, or `None` if it cancels the alarm.
 ///
 /// The compiler turns each assignment to an alarm into a record with the fields `kind` and `time`.
@@ -82,8 +77,7 @@ fn deadline_of(setting: &Value) -> StepResult<Option<Deadline>> {
         Value::Str(kind) if &**kind == "at" => Ok(Some(time)),
         Value::Str(kind) if &**kind == "after" => {
             // Rounding up keeps the alarm from firing before the whole duration has passed.
-            let now = time_since_epoch().as_nanos().div_ceil(1_000_000);
-            let now = Deadline::try_from(now).unwrap_or(Deadline::MAX);
+            let now = unix_millis(host::time_of_day() + Duration::from_nanos(999_999));
             Ok(Some(now.saturating_add(time)))
         }
         Value::Str(kind) if &**kind == "cancel" => Ok(None),
@@ -173,9 +167,9 @@ async fn fire_when_due<I: Data>(cell: Weak<ScheduleCell<I>>, rescheduled: Arc<No
 impl<I: Data> ScheduleCell<I> {
     /// Fires some of the alarms that are due. Returns the time until the next deadline, or `None` if no alarm waits.
     fn fire_batch(&self) -> Option<Duration> {
-        let now = time_since_epoch();
+        let now = unix_millis(host::time_of_day());
         let time_until = |deadline: Deadline| {
-            Duration::from_millis(deadline.try_into().unwrap_or(0)).saturating_sub(now)
+            Duration::from_millis(deadline.saturating_sub(now).try_into().unwrap_or(0))
         };
 
         let mut schedule = self.schedule.lock();

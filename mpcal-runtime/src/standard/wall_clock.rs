@@ -54,7 +54,7 @@ impl MappingMacro for WallClock {
 }
 
 /// Returns the milliseconds from the Unix epoch to `time`, which are negative before 1970.
-fn unix_millis(time: SystemTime) -> i64 {
+pub(super) fn unix_millis(time: SystemTime) -> i64 {
     let millis = |duration: Duration| i64::try_from(duration.as_millis()).unwrap_or(i64::MAX);
     match time.duration_since(SystemTime::UNIX_EPOCH) {
         Ok(since) => millis(since),
