@@ -473,6 +473,13 @@ impl Wal {
         Ok(Self::start(inner, log))
     }
 
+    /// Returns `true` if the log at `path` exists and is open, in this process or another.
+    pub(crate) fn is_locked(path: &Path) -> bool {
+        let files = LogFiles::new(path);
+        let is_refused = |error: io::Error| error.kind() == io::ErrorKind::WouldBlock;
+        files.disk.exists(path).unwrap_or(false) && files.lock().is_err_and(is_refused)
+    }
+
     /// Creates an empty log that writes to `storage`. Such a log is never compacted.
     #[must_use]
     pub fn on(storage: impl Storage) -> Self {

@@ -2,6 +2,7 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,6 +24,10 @@ use crate::base::identity::Identity;
 use crate::exec::node::Node;
 use crate::host::{self, Boxed, Channels, Listener};
 use crate::resource::MailboxConfig;
+use crate::wal::Wal;
+
+/// The longest wait for the previous owner of a log.
+const RELEASE_LIMIT: Duration = Duration::from_secs(2);
 
 /// The inputs that the nodes of one start have in common.
 struct Startup<'a> {
@@ -232,6 +237,8 @@ impl Startup<'_> {
         let core = tasks.core.clone();
         let wire = |core: &_, launches: &mut _| self.definition.wire(core, launches, self.console);
 
+        wait_for_release(&core.log_path()).await;
+
         // A hook may restore or remove the log, which recovery opens.
         self.definition.run_hooks(&core)?;
         backup::check_restore_finished(&core)?;
@@ -345,4 +352,12 @@ async fn bind(address: SocketAddr) -> io::Result<Listener> {
         }
     }
     Listener::bind(address).await
+}
+
+/// Waits briefly if the log at `path` is locked, because a node that was just dropped finishes its last write in the background.
+async fn wait_for_release(path: &Path) {
+    let deadline = host::now() + RELEASE_LIMIT;
+    while host::is_os() && Wal::is_locked(path) && host::now() < deadline {
+        host::sleep(Duration::from_millis(10)).await;
+    }
 }
