@@ -63,6 +63,7 @@ impl<S: Snapshot, K: Data, E: Data> EventSource<S, K, E> {
             Ok((variables.read()?, subscription))
         };
 
+        tokio::task::coop::consume_budget().await;
         let (snapshot, subscription) = self.core.read_durable(&self.variables, register).await?;
         Ok((read(&snapshot), subscription))
     }

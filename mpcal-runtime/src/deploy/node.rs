@@ -21,7 +21,7 @@ use super::links::DurableLink;
 use super::membership::Directory;
 use super::model::typed;
 use super::plan::{Placement, Plan};
-use super::query::{ExposedVariables, VariableSet};
+use super::query::{ExposedVariables, QuerySource};
 use super::replication::SetMember;
 use crate::base::identity::Identity;
 use crate::base::shard_name;
@@ -633,7 +633,7 @@ pub struct Process<C, I> {
     pub(super) position: usize,
     id: I,
     /// The variables that a query reads, which the first query of any clone looks up.
-    pub(super) variables: Arc<OnceLock<Weak<VariableSet>>>,
+    pub(super) variables: Arc<OnceLock<QuerySource>>,
 }
 
 impl<C, I: Clone> Clone for Process<C, I> {

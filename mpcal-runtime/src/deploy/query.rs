@@ -1,8 +1,8 @@
 //! Queries: consistent, durable snapshots of the variables that a process's handle exposes.
 //!
 //! A query clones the variables at one point between two commits, waits for the records that those values depend on,
-//! and then runs the program's closure. For the model, that is a stuttering step. Nothing is kept between queries, so
-//! steps go on editing their collections in place.
+//! and then runs the program's closure. For the model, that is a stuttering step. Queries between the same two commits
+//! share their snapshot.
 
 use std::any::{Any, type_name};
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ use crate::exec::node::StopHandle;
 use crate::host;
 use crate::txn::cell::CellHeader;
 use crate::txn::retention::RetainedVersions;
-use crate::txn::snapshot::CellGroup;
+use crate::txn::snapshot::{CellGroup, SharedSnapshot, SnapshotCache};
 use crate::value::Data;
 use crate::wal::FlushWatch;
 
@@ -24,7 +24,7 @@ use crate::wal::FlushWatch;
 const FIRST_FLUSH_LIMIT: Duration = Duration::from_secs(10);
 
 /// The generated struct that has a field for each exposed variable of a process.
-pub trait Snapshot: Sized {
+pub trait Snapshot: Sized + Send + Sync + 'static {
     /// The names of the variables in the model.
     const VARIABLES: &'static [&'static str];
 
@@ -70,6 +70,7 @@ struct ExposedVariable {
 pub(super) struct VariableSet {
     variables: Box<[ExposedVariable]>,
     cells: CellGroup,
+    cache: Arc<SnapshotCache>,
     /// The signal that the node has ended, and so has dropped this set.
     pub(super) ended: StopHandle,
 }
@@ -77,6 +78,34 @@ pub(super) struct VariableSet {
 impl Drop for VariableSet {
     fn drop(&mut self) {
         self.ended.stop();
+        self.cache.clear();
+    }
+}
+
+/// A handle's references to the variables that its queries read.
+pub(super) struct QuerySource {
+    set: Weak<VariableSet>,
+    cache: Arc<SnapshotCache>,
+}
+
+impl QuerySource {
+    fn new(set: Weak<VariableSet>) -> Self {
+        let cache = set.upgrade().map(|set| set.cache.clone());
+        Self {
+            set,
+            cache: cache.unwrap_or_default(),
+        }
+    }
+
+    /// Returns a snapshot that is current and durable, if that needs no waiting.
+    #[inline]
+    fn cached<S: Snapshot>(&self) -> Option<Arc<S>> {
+        let snapshot = self.cache.get().or_else(|| {
+            let set = self.set.upgrade()?;
+            let read = || Some(Arc::new(set.read::<S>().ok()?) as SharedSnapshot);
+            set.cells.fill(&self.cache, &read)
+        });
+        snapshot?.downcast().ok()
     }
 }
 
@@ -223,6 +252,7 @@ impl NodeCore {
         let set = Arc::new(VariableSet {
             cells: CellGroup::new(headers.chain(events).cloned().collect()),
             variables,
+            cache: Arc::default(),
             ended: StopHandle::default(),
         });
         Ok(Arc::downgrade(sets.entry(key).or_insert(set)))
@@ -235,9 +265,6 @@ impl NodeCore {
         set: &Weak<VariableSet>,
         read: impl Fn(&VariableSet) -> Result<T>,
     ) -> Result<T> {
-        // A loop of queries may never have to wait, and must still let other tasks run.
-        tokio::task::coop::consume_budget().await;
-
         let mut watch = FlushWatch::default();
         let mut attempt = 0_u32;
         let (values, set) = loop {
@@ -271,14 +298,21 @@ impl<C: Any + Send + Sync, I: Data> Process<C, I> {
     #[inline]
     pub async fn run_query<S: Snapshot, T>(&self, read: impl FnOnce(&S) -> T) -> Result<T> {
         let core = &self.node().core;
-        let set = match self.variables.get() {
-            Some(set) => set,
+        let source = match self.variables.get() {
+            Some(source) => source,
             None => {
                 let set = core.variable_set(self.position, S::VARIABLES, None)?;
-                self.variables.get_or_init(|| set)
+                self.variables.get_or_init(|| QuerySource::new(set))
             }
         };
-        let snapshot = core.read_durable(set, VariableSet::read).await?;
+
+        // A loop of queries may never have to wait, and must still let other tasks run.
+        tokio::task::coop::consume_budget().await;
+        if let Some(snapshot) = source.cached() {
+            return Ok(read(&snapshot));
+        }
+
+        let snapshot = core.read_durable(&source.set, VariableSet::read).await?;
         Ok(read(&snapshot))
     }
 }

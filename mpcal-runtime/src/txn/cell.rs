@@ -16,6 +16,7 @@ use parking_lot::{Mutex, MutexGuard};
 
 use crate::base::error::StepResult;
 use crate::txn::retention::RetainedVersions;
+use crate::txn::snapshot::CacheList;
 use crate::txn::wait_list::{Availability, Awaits, WaitList, WatchSet};
 use crate::wal::{self, CellBarrier, FlushBarrier, Wal};
 
@@ -79,6 +80,7 @@ pub struct CellHeader {
     pub(crate) barrier: CellBarrier,
     /// The earlier versions that commits must save, once a reader has asked for them.
     pub(super) retention: OnceLock<Weak<RetainedVersions>>,
+    pub(super) caches: CacheList,
     /// The id of the critical section that has reserved the cell, or 0. No other section may commit to a reserved cell.
     /// A section reserves its cells, under their commit locks, while it waits for other nodes to decide on its commit.
     reserved_by: AtomicU64,
@@ -127,6 +129,7 @@ impl CellHeader {
             wait_list: WaitList::default(),
             barrier: CellBarrier::default(),
             retention: OnceLock::new(),
+            caches: CacheList::default(),
             reserved_by: AtomicU64::new(0),
             reservation_count: AtomicU64::new(0),
             reservation_waiters: Mutex::default(),
@@ -183,6 +186,9 @@ impl CellHeader {
             "`outside_change` was called inside a critical section: stage the change with `Section::stage` instead"
         );
         let lock = self.commit_lock.lock();
+        if self.caches.is_used() {
+            self.caches.clear();
+        }
         self.applying.store(true, Ordering::Release);
         count_commit();
         OutsideChange {

@@ -171,6 +171,14 @@ pub(super) fn apply(
     intended: &mut Vec<(Wal, wal::Entry)>,
     marks: &mut FlushBarrier,
 ) -> Result<(), Box<Error>> {
+    // A reply may leave with the first cell, and its caller must not then get a snapshot from before this commit.
+    for entry in touched.iter().map(|at| &entries[*at]) {
+        let caches = &entry.core().caches;
+        if caches.is_used() && entry.only_read().is_none() {
+            caches.clear();
+        }
+    }
+
     if !wal::in_use() {
         return for_each_catching(touched, |at| entries[at].commit());
     }

@@ -95,6 +95,24 @@ async fn a_query_sees_all_variables_at_one_step() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn queries_share_a_snapshot_only_until_the_next_step() -> Result<()> {
+    let (mut running, _data) = start(layout()).await?;
+    let counter: CounterHandle = running.process(1)?;
+    let total = async || counter.query(|state| state.total).await;
+
+    for _ in 0..200 {
+        let replied = count(&counter, 0).await?;
+        for _ in 0..3 {
+            assert_eq!(total().await?, replied);
+        }
+    }
+
+    running.kill(1_i64)?;
+    assert!(total().await.is_err());
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_reader_sees_the_step_whose_reply_has_arrived() -> Result<()> {
     let (running, _data) = start(layout()).await?;
     let counter: CounterHandle = running.process(1)?;
@@ -263,15 +281,8 @@ async fn handles_fail_after_a_kill_and_do_not_prevent_the_restart() -> Result<()
     count(&old, 1).await?;
     old.query(|_| ()).await?;
 
-    // The killed node releases its log only once its threads have ended.
     running.kill(1_i64)?;
-    let deployment = tally::deployment();
-    let restarted = async {
-        while deployment.restart(&mut running, 1_i64).await.is_err() {
-            sleep(SECOND / 100).await;
-        }
-    };
-    timeout(LIMIT, restarted).await?;
+    tally::deployment().restart(&mut running, 1_i64).await?;
     let new: CounterHandle = running.process(1)?;
     assert_eq!(new.query(|state| state.total).await?, 1);
 
