@@ -61,7 +61,7 @@ struct Registration {
     directory: Arc<Directory>,
     /// The roster of each connected fixed node, by its name.
     rosters: Mutex<BTreeMap<String, Roster>>,
-    /// `true` if the node's log is new. A fixed node that is unreachable may remember another.
+    /// `true` if the node's log is new, and must not replace a lost one. A fixed node that is unreachable may remember another.
     needs_all_nodes: bool,
     /// The fixed nodes that the start of this node still waits for.
     undecided: watch::Sender<BTreeSet<String>>,
@@ -86,7 +86,7 @@ pub(super) async fn register(
 
     let names: BTreeSet<_> = fixed.into_iter().map(|node| node.name).collect();
     let (undecided, mut decisions) = watch::channel(names);
-    let needs_all_nodes = needs_confirmation(core);
+    let needs_all_nodes = needs_confirmation(core) && !core.cluster.settings.tolerates_loss();
     let registration = Registration {
         entry: Arc::new(entry),
         disks,
