@@ -123,7 +123,9 @@ impl EtcdGateway {
     ) -> Self {
         let mut tasks = JoinSet::new();
         let (state, follow) = LocalStore::new(handle.machine.clone());
-        tasks.spawn(host::task(follow));
+
+        // Every write wakes this task and the dispatcher. On tokio, they would cost each follower a switch of threads.
+        tasks.spawn(host::task(host::beside_steps(follow)));
 
         let leases = Relay::start(&handle, &state, &mut tasks);
         let (departures, departed) = tokio::sync::mpsc::unbounded_channel();
@@ -145,7 +147,8 @@ impl EtcdGateway {
         };
         tasks.spawn(host::task(service.clone().remove_departed(departed)));
         tasks.spawn(host::task(retention::run(service.clone())));
-        tasks.spawn(host::task(service.watches.clone().run()));
+        let dispatching = service.watches.clone().run();
+        tasks.spawn(host::task(host::beside_steps(dispatching)));
         tasks.spawn(host::task(service.clone().report_exposure()));
         tasks.spawn(host::task(service.clone().log_applied_changes()));
         let window = service.window.clone();

@@ -282,7 +282,8 @@ impl Startup<'_> {
 
         let tasks = &mut self.tasks;
         tasks.spawn(gate.open_when_current(publisher.published.clone(), origin.0.identity.clone()));
-        tasks.spawn(publisher.run(local_replies, sessions.clone()));
+        let publishing = publisher.run(local_replies, sessions.clone());
+        tasks.spawn(host::beside_steps(publishing));
         tasks.spawn(sessions.serve_barriers());
         let clients = ClientSide {
             queue,
