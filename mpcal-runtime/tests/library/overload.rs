@@ -89,7 +89,13 @@ async fn a_request_that_a_step_has_read_is_not_withdrawn() {
 
 #[tokio::test(start_paused = true)]
 async fn a_service_keeps_its_throughput_at_ten_times_its_capacity() {
-    for (service_time, is_relayed) in [(20, false), (20, true), (200, false), (200, true)] {
+    for (service_time, is_relayed) in [
+        (10, true),
+        (20, false),
+        (20, true),
+        (200, false),
+        (200, true),
+    ] {
         let service_time = Duration::from_millis(service_time);
         let (client, mut requests, mut responses) = client();
         let mut link = is_relayed.then(|| relay(requests.clone()));
@@ -104,9 +110,10 @@ async fn a_service_keeps_its_throughput_at_ten_times_its_capacity() {
             }
         });
 
-        // The link has no limit, so the service needs a long time for the requests from before the first late response.
-        let counts = offer(&client, service_time / 10, 80).await;
-        let useful = counts[50..80].iter().sum::<usize>() as f64;
+        // The link has no limit, so a long service time fills it before the first response.
+        let first_second = if service_time < LIMIT / 10 { 0 } else { 50 };
+        let counts = offer(&client, service_time / 10, first_second + 30).await;
+        let useful = counts[first_second as usize..][..30].iter().sum::<usize>() as f64;
         let capacity = (30 * LIMIT).div_duration_f64(service_time);
         assert!(
             useful >= 0.8 * capacity,
@@ -132,6 +139,26 @@ async fn a_parallel_service_with_some_slow_requests_is_not_limited() {
 
     let counts = offer(&client, LIMIT / 200, 10).await;
     assert_eq!(counts.iter().sum::<usize>(), 1500);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_burst_on_a_parallel_service_is_not_limited() {
+    let (client, requests, responses) = client();
+    let mut link = relay(requests);
+    tokio::spawn(async move {
+        while let Some(key) = link.recv().await {
+            let mut responses = responses.clone();
+            tokio::spawn(async move {
+                sleep(LIMIT.mul_f64(0.9)).await;
+                respond(&mut responses, key).await;
+            });
+        }
+    });
+
+    for rate in [10, 100, 1000] {
+        let counts = offer(&client, LIMIT / rate, 2).await;
+        assert_eq!(counts.iter().sum::<usize>(), 2 * rate as usize);
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -170,6 +170,7 @@ struct PendingKey<Request, Answer> {
 struct Submission {
     call: u64,
     started: Instant,
+    deadline: Instant,
     /// The time for which the call has waited, once it has ended.
     patience: Duration,
     admitted: Option<Admitted>,
@@ -224,6 +225,7 @@ impl<K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> PendingCalls<K, R
         pending.unanswered.push(Submission {
             call: self.calls,
             started,
+            deadline,
             patience: Duration::ZERO,
             admitted: admission.as_ref().ok().copied(),
         });
@@ -247,7 +249,10 @@ impl<K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> PendingCalls<K, R
             .as_ref()
             .is_some_and(|(call, _)| *call == oldest.call);
         match oldest.admitted {
-            Some(call) if is_timely => self.admission.on_response(call, oldest.started),
+            Some(call) if is_timely => {
+                self.admission
+                    .on_response(call, oldest.started, oldest.deadline)
+            }
             Some(call) => self.admission.on_late_response(call, oldest.patience),
             None => {}
         }

@@ -5,9 +5,12 @@
 //! in flight to a *window*, and holds further calls back. It admits the call with the latest deadline first, because the
 //! others would probably expire on the way.
 //!
-//! A limit could harm a healthy service, so there is none until a whole series of responses has been late. A model may
-//! also wait for a held request before it answers any other, as a lock waits for its release. The limit therefore ends when
-//! the responses stop.
+//! A limit could harm a healthy service, so it needs one of two signs. Either the latency grows with the requests in flight,
+//! as in a queue, and extrapolates to more than half of a timeout. Or a whole series of responses has been late. The first
+//! sign comes before the links fill, and the second covers a service whose latency jumps.
+//!
+//! A model may also wait for a held request before it answers any other, as a lock waits for its release. The limit therefore
+//! ends when the responses stop.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -20,9 +23,20 @@ use crate::host;
 /// The number of consecutive late responses that shows an overload, unless the window is smaller.
 const LATE_SERIES: usize = 16;
 
-/// A call's position in the order of admission.
+/// The number of requests in flight from which their latencies are compared.
+const MIN_DEPTH: u64 = 4;
+
+/// The least factor by which a queue's latency grows when its depth doubles.
+const QUEUE_GROWTH: f64 = 1.5;
+
+/// An admitted call.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Admitted(u64);
+pub(super) struct Admitted {
+    /// The call's position in the order of admission.
+    position: u64,
+    /// The number of calls in flight at its admission, including itself.
+    depth: u64,
+}
 
 /// The deadline and the id of a held call.
 pub(super) type Rank = (Instant, u64);
@@ -37,6 +51,8 @@ pub(super) struct Admission {
     late_count: usize,
     /// The times of the recent responses among the late ones.
     late_times: VecDeque<Instant>,
+    /// The depth and the latency of the response with which later ones are compared.
+    sample: Option<(u64, Duration)>,
     window: Option<Window>,
     held: BTreeMap<Rank, oneshot::Sender<Admitted>>,
 }
@@ -48,6 +64,17 @@ struct Window {
     answered_at: Instant,
     /// The last time at which a call was held back.
     needed_at: Instant,
+}
+
+impl Window {
+    fn new(size: f64, target: Duration, now: Instant) -> Self {
+        Self {
+            size,
+            target,
+            answered_at: now,
+            needed_at: now,
+        }
+    }
 }
 
 /// A call that waits for its admission.
@@ -69,8 +96,9 @@ impl Admission {
 
         let has_room = self.has_room();
         let Some(window) = self.window.as_mut().filter(|_| !has_room) else {
+            let admitted = self.next_admitted();
             self.last_admitted += 1;
-            return Ok(Admitted(self.last_admitted));
+            return Ok(admitted);
         };
 
         window.needed_at = now;
@@ -82,8 +110,8 @@ impl Admission {
         })
     }
 
-    /// Records a response that has reached its caller, whose call began at `started`.
-    pub(super) fn on_response(&mut self, call: Admitted, started: Instant) {
+    /// Records a response that has reached its caller, whose call may last from `started` to `deadline`.
+    pub(super) fn on_response(&mut self, call: Admitted, started: Instant, deadline: Instant) {
         self.late_count = 0;
         self.late_times.clear();
 
@@ -93,8 +121,32 @@ impl Admission {
             window.answered_at = host::now();
             let is_quick = window.answered_at - started <= window.target;
             window.size += if is_quick { 0.5 } else { 1.0 / 32.0 };
+        } else {
+            self.detect_queue(call, started, (deadline - started) / 2);
         }
         self.on_end(call);
+    }
+
+    /// Starts a window if the latency has grown with the depth, and a call that began now would exceed `target`.
+    fn detect_queue(&mut self, call: Admitted, started: Instant, target: Duration) {
+        let is_comparable = |(depth, _)| (depth..2 * depth).contains(&call.depth);
+        if call.depth < MIN_DEPTH || self.sample.is_some_and(is_comparable) {
+            return;
+        }
+
+        let now = host::now();
+        let latency = now - started;
+        let earlier = self.sample.replace((call.depth, latency));
+        let has_grown = earlier.is_some_and(|(depth, earlier)| {
+            depth < call.depth && latency > earlier.mul_f64(QUEUE_GROWTH)
+        });
+
+        // By Little's law, this many requests are answered within the target.
+        let size = call.depth as f64 * target.div_duration_f64(latency);
+        if has_grown && size < self.in_flight() as f64 {
+            self.sample = None;
+            self.window = Some(Window::new(size, target, now));
+        }
     }
 
     /// Records a response whose caller has given up after waiting for `patience`.
@@ -112,12 +164,7 @@ impl Admission {
         let size = self.window.as_ref().map(|window| window.size as usize);
         if self.late_count >= size.unwrap_or(LATE_SERIES).min(LATE_SERIES) {
             // By Little's law, this many requests are answered within the target.
-            self.window = Some(Window {
-                size: self.late_times.len() as f64,
-                target,
-                answered_at: now,
-                needed_at: now,
-            });
+            self.window = Some(Window::new(self.late_times.len() as f64, target, now));
         } else if let Some(window) = &mut self.window {
             window.answered_at = now;
         }
@@ -126,7 +173,7 @@ impl Admission {
 
     /// Records that an admitted call is no longer in flight.
     pub(super) fn on_end(&mut self, call: Admitted) {
-        self.last_ended = self.last_ended.max(call.0);
+        self.last_ended = self.last_ended.max(call.position);
         self.admit_held();
     }
 
@@ -142,17 +189,27 @@ impl Admission {
         self.admit_held();
     }
 
+    fn in_flight(&self) -> u64 {
+        self.last_admitted - self.last_ended
+    }
+
     fn has_room(&self) -> bool {
-        let in_flight = self.last_admitted - self.last_ended;
         let window = self.window.as_ref();
-        window.is_none_or(|window| in_flight < window.size as u64)
+        window.is_none_or(|window| self.in_flight() < window.size as u64)
+    }
+
+    fn next_admitted(&self) -> Admitted {
+        Admitted {
+            position: self.last_admitted + 1,
+            depth: self.in_flight() + 1,
+        }
     }
 
     fn admit_held(&mut self) {
         while self.has_room()
             && let Some((_, call)) = self.held.pop_last()
         {
-            if call.send(Admitted(self.last_admitted + 1)).is_ok() {
+            if call.send(self.next_admitted()).is_ok() {
                 self.last_admitted += 1;
             }
         }
