@@ -42,6 +42,7 @@ mod queries;
 mod ready_sets;
 mod relays;
 mod replication;
+mod restart_order;
 mod selective_receive;
 mod shards;
 mod shared_code;

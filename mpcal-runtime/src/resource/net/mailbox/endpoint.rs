@@ -48,6 +48,9 @@ pub(super) struct Endpoint {
     pub(super) send_limit: usize,
     /// `true` if the limit in bytes on an outbox is at least that of a generated node, which all its peers have too.
     pub(super) has_large_outboxes: bool,
+    /// `true` if no two running peers have the same [sender id](PeerInfo::sender). Nodes that are wired by hand may host
+    /// equal mailboxes.
+    pub(super) has_distinct_senders: bool,
     /// The inboxes of the mailboxes that this node hosts. Each is paired with its serialized mailbox index, such as the
     /// `i` in a model's `network[i]`.
     pub(super) inboxes: Vec<(Vec<u8>, Arc<Inbox>)>,
@@ -459,6 +462,9 @@ impl Endpoint {
             .ok_or_else(|| {
                 format!("too many senders: a node can track at most {MAX_SESSIONS} active sessions")
             })?;
+        if self.has_distinct_senders {
+            sessions.supersede_other_runs(&session, remote.sender());
+        }
         let number = remote.sends.then(|| session.connect());
         Ok((session, number))
     }

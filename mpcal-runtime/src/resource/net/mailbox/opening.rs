@@ -267,6 +267,7 @@ impl MailboxSettings {
             .outbox_capacity
             .min(self.smallest_bound.unwrap_or(usize::MAX));
         let has_large_outboxes = options.limits.max_queued >= Some(MAX_MESSAGE);
+        let has_distinct_senders = self.member_count > 0;
         config.max_connections = config
             .max_connections
             .max(self.member_count.saturating_mul(2));
@@ -357,6 +358,7 @@ impl MailboxSettings {
                 process,
                 send_limit,
                 has_large_outboxes,
+                has_distinct_senders,
                 inboxes: inboxes.iter().map(receiving_end).collect(),
                 links: Mutex::default(),
                 inflows: Inflows::default(),

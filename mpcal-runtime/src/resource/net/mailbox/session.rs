@@ -3,10 +3,13 @@
 //! A process may reconnect while messages from its previous connection are still in flight. Connections are therefore
 //! numbered, and the number acts as a fencing token: only the latest connection may deliver messages, register for
 //! wake-ups and acknowledge. Each of these operations runs while the session's connection number is locked.
+//!
+//! The same holds across a restart of the process. A checked crash may cut a sender's queue but never reorders it, so a
+//! message that is still in flight from the previous run must not arrive after one from the new run.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::task::Context;
 
 use parking_lot::Mutex;
@@ -39,6 +42,19 @@ impl Sessions {
                 state.flushing.is_some()
                     || state.taken > source.acknowledged.load(Ordering::Relaxed)
             })
+    }
+
+    /// Records that `current` is a run of `sender`, and keeps the open connections of its other runs from delivering.
+    ///
+    /// This needs no order of the runs. A run that has crashed cannot complete another handshake, and a live one whose
+    /// connection is superseded connects again.
+    pub(super) fn supersede_other_runs(&self, current: &ReceiverSession, sender: u64) {
+        current.sender.get_or_init(|| sender);
+        for session in &self.0 {
+            if session.id != current.id && session.sender.get() == Some(&sender) {
+                session.connect();
+            }
+        }
     }
 
     /// Returns the session of the remote process `id`, which records the messages received from that process. Creates
@@ -83,6 +99,7 @@ impl Sessions {
         let sources = (0u32..).zip(taken).map(source).collect();
         let fresh = Arc::new(ReceiverSession {
             id,
+            sender: OnceLock::new(),
             connections: Mutex::new(0),
             sources,
             notify,
@@ -96,6 +113,8 @@ impl Sessions {
 /// so that duplicates are still detected after the process reconnects.
 pub(super) struct ReceiverSession {
     id: u64,
+    /// The id that all runs of the remote process share, if it is known.
+    sender: OnceLock<u64>,
     /// A counter of the connections from the remote process. Connections are numbered from 1, so the counter also
     /// identifies the latest connection.
     connections: Mutex<u64>,
