@@ -123,42 +123,57 @@ async fn a_service_keeps_its_throughput_at_ten_times_its_capacity() {
     }
 }
 
-#[tokio::test(start_paused = true)]
-async fn a_parallel_service_with_some_slow_requests_is_not_limited() {
+/// Returns the client of a service without a queue. `latency` gives each request's time, as a share of the limit.
+fn parallel_service(latency: fn(i64) -> f64) -> Echo {
     let (client, requests, responses) = client();
     let mut link = relay(requests);
     tokio::spawn(async move {
         while let Some(key) = link.recv().await {
             let mut responses = responses.clone();
             tokio::spawn(async move {
-                sleep(LIMIT.mul_f64(if key % 4 == 0 { 1.5 } else { 0.9 })).await;
+                sleep(LIMIT.mul_f64(latency(key))).await;
                 respond(&mut responses, key).await;
             });
         }
     });
+    client
+}
 
+#[tokio::test(start_paused = true)]
+async fn a_parallel_service_with_some_slow_requests_is_not_limited() {
+    let client = parallel_service(|key| if key % 4 == 0 { 1.5 } else { 0.9 });
     let counts = offer(&client, LIMIT / 200, 10).await;
     assert_eq!(counts.iter().sum::<usize>(), 1500);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_burst_on_a_parallel_service_is_not_limited() {
-    let (client, requests, responses) = client();
+async fn a_parallel_service_whose_first_calls_are_quick_is_not_limited() {
+    let client = parallel_service(|key| if key < 4 { 0.5 } else { 0.9 });
+    let counts = offer(&client, LIMIT / 1000, 2).await;
+    assert_eq!(counts.iter().sum::<usize>(), 2000);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_queue_that_meets_every_deadline_is_not_limited() {
+    let (client, requests, mut responses) = client();
     let mut link = relay(requests);
     tokio::spawn(async move {
         while let Some(key) = link.recv().await {
-            let mut responses = responses.clone();
-            tokio::spawn(async move {
-                sleep(LIMIT.mul_f64(0.9)).await;
-                respond(&mut responses, key).await;
-            });
+            sleep(LIMIT / 100).await;
+            respond(&mut responses, key).await;
         }
     });
 
-    for rate in [10, 100, 1000] {
-        let counts = offer(&client, LIMIT / rate, 2).await;
-        assert_eq!(counts.iter().sum::<usize>(), 2 * rate as usize);
+    let mut callers = JoinSet::new();
+    for key in 0..80 {
+        let client = client.clone();
+        callers.spawn(async move {
+            for _ in 0..10 {
+                assert_eq!(client.call(key, key, LIMIT).await, Ok(key));
+            }
+        });
     }
+    callers.join_all().await;
 }
 
 #[tokio::test(start_paused = true)]

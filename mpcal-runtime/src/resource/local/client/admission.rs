@@ -6,7 +6,7 @@
 //! others would probably expire on the way.
 //!
 //! A limit could harm a healthy service, so it needs one of two signs. Either the latency grows with the requests in flight,
-//! as in a queue, and extrapolates to more than half of a timeout. Or a whole series of responses has been late. The first
+//! as in a queue, and extrapolates to more than a timeout. Or a whole series of responses has been late. The first
 //! sign comes before the links fill, and the second covers a service whose latency jumps.
 //!
 //! A model may also wait for a held request before it answers any other, as a lock waits for its release. The limit therefore
@@ -64,6 +64,8 @@ struct Window {
     answered_at: Instant,
     /// The last time at which a call was held back.
     needed_at: Instant,
+    /// `true` if the window rests on one comparison of latencies, which the next may refute.
+    is_tentative: bool,
 }
 
 impl Window {
@@ -73,6 +75,7 @@ impl Window {
             target,
             answered_at: now,
             needed_at: now,
+            is_tentative: false,
         }
     }
 }
@@ -121,13 +124,14 @@ impl Admission {
             window.answered_at = host::now();
             let is_quick = window.answered_at - started <= window.target;
             window.size += if is_quick { 0.5 } else { 1.0 / 32.0 };
-        } else {
+        }
+        if self.window.as_ref().is_none_or(|it| it.is_tentative) {
             self.detect_queue(call, started, (deadline - started) / 2);
         }
         self.on_end(call);
     }
 
-    /// Starts a window if the latency has grown with the depth, and a call that began now would exceed `target`.
+    /// Starts a window if the latency has grown with the depth, and a call that began now would take over twice `target`.
     fn detect_queue(&mut self, call: Admitted, started: Instant, target: Duration) {
         let is_comparable = |(depth, _)| (depth..2 * depth).contains(&call.depth);
         if call.depth < MIN_DEPTH || self.sample.is_some_and(is_comparable) {
@@ -137,15 +141,21 @@ impl Admission {
         let now = host::now();
         let latency = now - started;
         let earlier = self.sample.replace((call.depth, latency));
-        let has_grown = earlier.is_some_and(|(depth, earlier)| {
-            depth < call.depth && latency > earlier.mul_f64(QUEUE_GROWTH)
-        });
+        let shallower = earlier.filter(|(depth, _)| *depth < call.depth);
+        let has_grown = shallower.map(|(_, earlier)| latency > earlier.mul_f64(QUEUE_GROWTH));
+        if let Some(window) = &mut self.window {
+            window.is_tentative = false;
+            self.window.take_if(|_| has_grown == Some(false));
+            return;
+        }
 
         // By Little's law, this many requests are answered within the target.
         let size = call.depth as f64 * target.div_duration_f64(latency);
-        if has_grown && size < self.in_flight() as f64 {
-            self.sample = None;
-            self.window = Some(Window::new(size, target, now));
+        if has_grown == Some(true) && 2.0 * size < self.in_flight() as f64 {
+            self.window = Some(Window {
+                is_tentative: true,
+                ..Window::new(size, target, now)
+            });
         }
     }
 
