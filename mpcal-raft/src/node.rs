@@ -88,6 +88,7 @@ impl Node {
 
         let transport = Transport::open(config, &settings).await?;
         let pool = BlockingPool::new();
+        Wal::wait_for_release(&storage::log_path(&settings)).await;
         let log_settings = settings.clone();
         let wal = pool.run(move || storage::open_log(&log_settings)).await?;
 

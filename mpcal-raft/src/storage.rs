@@ -20,8 +20,12 @@ pub(crate) fn open_log(settings: &Settings) -> Result<Wal> {
         .create_directory(directory)
         .map_err(|error| Error::file("create", directory, &error))?;
 
-    let path = directory.join("log");
+    let path = log_path(settings);
     Wal::open(&path, &WalConfig::default()).map_err(|error| Error::file("open", &path, &error))
+}
+
+pub(crate) fn log_path(settings: &Settings) -> PathBuf {
+    settings.directory.join("log")
 }
 
 /// The persistent variables of the model's server, and the tombstone of a deleted replica.

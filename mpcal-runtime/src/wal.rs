@@ -54,6 +54,7 @@ use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, Waker};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
@@ -83,6 +84,9 @@ use self::writer::WalWriter;
 use crate::base::error::{Error, StepResult};
 use crate::host;
 use crate::host::inspection::LogPosition;
+
+/// The longest wait for the previous owner of a log.
+const RELEASE_LIMIT: Duration = Duration::from_secs(2);
 
 /// `true` once this process has opened a write-ahead log. Until then, commits need not track which records to flush.
 static IN_USE: AtomicBool = AtomicBool::new(false);
@@ -473,11 +477,19 @@ impl Wal {
         Ok(Self::start(inner, log))
     }
 
-    /// Returns `true` if the log at `path` exists and is open, in this process or another.
-    pub(crate) fn is_locked(path: &Path) -> bool {
-        let files = LogFiles::new(path);
-        let is_refused = |error: io::Error| error.kind() == io::ErrorKind::WouldBlock;
-        files.disk.exists(path).unwrap_or(false) && files.lock().is_err_and(is_refused)
+    /// Waits briefly if the log at `path` is open, because one that was just dropped finishes its last write in the background.
+    #[doc(hidden)]
+    pub async fn wait_for_release(path: &Path) {
+        let is_locked = || {
+            let files = LogFiles::new(path);
+            let is_refused = |error: io::Error| error.kind() == io::ErrorKind::WouldBlock;
+            files.disk.exists(path).unwrap_or(false) && files.lock().is_err_and(is_refused)
+        };
+
+        let deadline = host::now() + RELEASE_LIMIT;
+        while host::is_os() && is_locked() && host::now() < deadline {
+            host::sleep(Duration::from_millis(10)).await;
+        }
     }
 
     /// Creates an empty log that writes to `storage`. Such a log is never compacted.

@@ -2,7 +2,6 @@
 
 use std::io;
 use std::net::SocketAddr;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -25,9 +24,6 @@ use crate::exec::node::Node;
 use crate::host::{self, Boxed, Channels, Listener};
 use crate::resource::MailboxConfig;
 use crate::wal::Wal;
-
-/// The longest wait for the previous owner of a log.
-const RELEASE_LIMIT: Duration = Duration::from_secs(2);
 
 /// The inputs that the nodes of one start have in common.
 struct Startup<'a> {
@@ -237,7 +233,7 @@ impl Startup<'_> {
         let core = tasks.core.clone();
         let wire = |core: &_, launches: &mut _| self.definition.wire(core, launches, self.console);
 
-        wait_for_release(&core.log_path()).await;
+        Wal::wait_for_release(&core.log_path()).await;
 
         // A hook may restore or remove the log, which recovery opens.
         self.definition.run_hooks(&core)?;
@@ -352,12 +348,4 @@ async fn bind(address: SocketAddr) -> io::Result<Listener> {
         }
     }
     Listener::bind(address).await
-}
-
-/// Waits briefly if the log at `path` is locked, because a node that was just dropped finishes its last write in the background.
-async fn wait_for_release(path: &Path) {
-    let deadline = host::now() + RELEASE_LIMIT;
-    while host::is_os() && Wal::is_locked(path) && host::now() < deadline {
-        host::sleep(Duration::from_millis(10)).await;
-    }
 }

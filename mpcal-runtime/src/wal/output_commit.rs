@@ -12,7 +12,6 @@
 )]
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use tokio::net::TcpListener;
 use tokio::time::timeout;
