@@ -40,7 +40,10 @@ pub(crate) fn leaves_out_crashes(model: &Model, normal: &Normal) -> bool {
         };
         let starts_over = !storage.is_durable
             && (instance.loses_local_state() || instance.final_section().is_some());
+
+        // A crash ends the calls of a process, and no crash branch does.
         starts_over
+            || storage.logged_calls().next().is_some()
             || storage.parameters.iter().any(|parameter| {
                 instance.loses_variable(parameter, &all) || instance.loses_messages(parameter)
             })
