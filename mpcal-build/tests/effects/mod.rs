@@ -70,6 +70,41 @@ fn a_failure_a_crash_and_a_lost_disk_each_cause_a_second_charge_without_the_key(
 }
 
 #[test]
+fn crash_branches_do_not_replace_the_crash_that_ends_a_call() {
+    let model = r#"---- MODULE m ----
+EXTENDS Naturals, TLC
+Add(sum, amount) == {[world |-> sum + amount, result |-> TRUE]}
+(* --mpcal M {
+  import Effect, Crash;
+  \* @durable
+  archetype Caller(ref service, ref crash) {
+    pay: either { await crash; restart(); } or { service := 1; };
+    wait: either { await crash; restart(); } or { if (service.status # "ok") { goto pay; }; };
+  }
+  variables service = <<>>; total = 0; faults = 0; crash = FALSE; crashes = 1;
+  process (caller = 0) == instance Caller(ref service, ref crash)
+    mapping service via Effect(ref faults, ref total, Add) mapping crash via Crash(ref crashes);
+} *)
+\* BEGIN TRANSLATION
+\* END TRANSLATION
+Once == total <= 1
+===="#;
+    let configuration = "SPECIFICATION Spec INVARIANT Once";
+    let project = Project::new(&[("m.tla", model), ("m.cfg", configuration)]);
+    project.expect("verify --crashes 0 m.tla", 0, PASSED);
+    project.expect("verify m.tla", 1, "invariant Once is violated");
+}
+
+#[test]
+fn a_translation_warns_of_a_view_without_the_calls() {
+    let project = payments(PAYMENTS, 1, true, "VIEW NeverChargedTwice");
+    for command in ["tla", "pluscal"] {
+        let command = format!("{command} --crashes 0 payments.tla");
+        project.expect(&command, 0, "this view can hide");
+    }
+}
+
+#[test]
 fn an_orphan_lands_after_its_retry_and_after_its_caller_has_ended() {
     for (faults, flags) in [(1, "--crashes 0"), (0, "--crashes 1")] {
         let project = payments(PAYMENTS, faults, false, "PROPERTY NoChargeAfterTheEnd");

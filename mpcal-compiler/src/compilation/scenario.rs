@@ -171,27 +171,37 @@ impl Compilation {
         ))
     }
 
-    /// Warns if TLC would check the crashes of a translation under a `VIEW` that may not tell how many are left.
-    pub(super) fn check_view(&self, out: &mut Diagnostics) {
+    /// Warns if TLC would check a translation under a `VIEW` that may lack the added variables for crashes or effects.
+    pub(super) fn check_view(&self, model: &Model, has_crashes: bool, out: &mut Diagnostics) {
         let entries = self
             .configuration()
             .into_iter()
             .flat_map(|configuration| &configuration.named);
-        let is_mentioned = self.sources.files().any(|file| {
-            crate::syntax::tokens_of(file)
-                .iter()
-                .any(|token| file.slice(token.span) == "crashesLeft")
-        });
+        let is_missing = |name: &&str| {
+            !self.sources.files().any(|file| {
+                crate::syntax::tokens_of(file)
+                    .iter()
+                    .any(|token| file.slice(token.span) == *name)
+            })
+        };
 
-        for view in entries.filter(|entry| entry.keyword == "VIEW" && !is_mentioned) {
-            out.push(
-                Diagnostic::warning(
-                    Code::UncheckedCrash,
-                    view.span,
-                    "this view can hide the crashes from TLC",
-                )
-                .help("add `crashesLeft` to the view, or use `mpcal-build verify`, which adds it"),
-            );
+        for view in entries.filter(|entry| entry.keyword == "VIEW") {
+            let mut warn = |code, hidden: &str, name: &str| {
+                let message = format!("this view can hide {hidden} from TLC");
+                let help =
+                    format!("add `{name}` to the view, or use `mpcal-build verify`, which adds it");
+                out.push(Diagnostic::warning(code, view.span, message).help(help));
+            };
+            if has_crashes && is_missing(&"crashesLeft") {
+                warn(Code::UncheckedCrash, "the crashes", "crashesLeft");
+            }
+
+            let effects = model.environment.effects.iter();
+            let tables = effects.flat_map(|it| [it.pending, it.results, it.orphans]);
+            let mut names = tables.map(|id| &*model.variable(id).name);
+            if let Some(name) = names.find(is_missing) {
+                warn(Code::Configuration, "the effects of calls", name);
+            }
         }
     }
 }

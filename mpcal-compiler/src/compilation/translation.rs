@@ -61,9 +61,8 @@ impl Compilation {
             let text = region::without_wrapper(text);
 
             let (trees, crashes) = self.translated_trees(out)?;
-            if crashes.is_some() {
-                self.check_view(out);
-            } else if !self.has_effects() {
+            self.check_view(&trees.model, crashes.is_some(), out);
+            if crashes.is_none() && !self.has_effects() {
                 return Some(text);
             }
             let (file, modules) = self.files()?;
@@ -97,9 +96,7 @@ impl Compilation {
             self.check_landings(out)?;
 
             let (trees, crashes) = self.in_scenario(self.trees_for_tla()?, out)?;
-            if crashes.is_some() {
-                self.check_view(out);
-            }
+            self.check_view(&trees.model, crashes.is_some(), out);
             let language = if self.scenario.is_strict {
                 TargetLanguage::StrictTla
             } else {
