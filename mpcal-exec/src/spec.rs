@@ -78,6 +78,7 @@ pub struct SpecCompilation {
     spec: Option<Arc<Spec>>,
     configuration: Option<Configuration>,
     has_mpcal_block: bool,
+    reads_clock: bool,
     crash_count: u8,
     /// `true` if the behaviour is that of a model whose `INSTANCE` has left out its environment steps.
     lacks_environment: bool,
@@ -284,6 +285,7 @@ impl SpecCompilation {
             added_variables: Vec::new(),
             remaining_bounds: Vec::new(),
             has_mpcal_block: false,
+            reads_clock: false,
             failure: None,
         };
         let root = translator.translate(source);
@@ -325,6 +327,7 @@ impl SpecCompilation {
             .map(|(configuration, _)| configuration.clone());
         let Translator {
             has_mpcal_block,
+            reads_clock,
             failure,
             crash_count,
             with_effects,
@@ -341,6 +344,7 @@ impl SpecCompilation {
                 spec: None,
                 configuration: parsed,
                 has_mpcal_block,
+                reads_clock,
                 crash_count,
                 lacks_environment: false,
                 added_variables,
@@ -420,6 +424,7 @@ impl SpecCompilation {
             spec: spec.map(Arc::new),
             configuration: parsed,
             has_mpcal_block,
+            reads_clock,
             crash_count,
             added_variables,
             bindings,
@@ -520,6 +525,12 @@ impl SpecCompilation {
     pub fn has_mpcal_block(&self) -> bool {
         self.has_mpcal_block
     }
+
+    /// Returns `true` if one of the MPCal models maps a parameter via `Now`.
+    #[must_use]
+    pub fn reads_clock(&self) -> bool {
+        self.reads_clock
+    }
 }
 
 /// The step that adds a TLA+ translation to each module that needs one.
@@ -536,6 +547,7 @@ struct Translator<'r> {
     added_variables: Vec<Variable>,
     remaining_bounds: Vec<String>,
     has_mpcal_block: bool,
+    reads_clock: bool,
     /// The first compilation that failed to translate its module.
     failure: Option<Compilation>,
 }
@@ -549,6 +561,7 @@ impl Translator<'_> {
             unbounded_except: self.scenario.unbounded_except.take(),
             ..Scenario::default()
         };
+        self.reads_clock |= compilation.model().is_some_and(|model| model.reads_clock());
         if compilation.has_effects() {
             self.with_effects
                 .push(compilation.sources().model().path.to_string());

@@ -23,6 +23,23 @@ pub(super) fn deny_unfounded_verdicts(config: &mut Config) {
     config.deny("stale-translation").deny("unchecked-crash");
 }
 
+/// Fails if `spec` reads the clock, but the check `instant-use` could not look at the properties of `model`. They would
+/// hold only for the checker's constant time.
+pub(super) fn refuse_unchecked_instants(
+    file: &Path,
+    spec: &SpecCompilation,
+    model: &Compilation,
+    format: MessageFormat,
+) -> Result<(), Exit> {
+    if !spec.reads_clock() || model.model().is_some() {
+        return Ok(());
+    }
+
+    let message = "the model reads `Now`, but this module cannot be checked for uses of instants";
+    let help = "take the model in with `EXTENDS`, and declare all variables in the model itself";
+    Err(report::error(format, Some(file), message, Some(help)))
+}
+
 /// The terms in which reports describe a behaviour.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Presentation {
@@ -134,6 +151,9 @@ impl Route<'_> {
 
         let spec = spec.into_inner().unwrap_or_else(compile);
         show_new(&spec, &shown, format)?;
+        if let Some(model) = &model {
+            refuse_unchecked_instants(file, &spec, model, format)?;
+        }
         if let Some(reason) = limitation {
             let note = format!(
                 "checking the model's TLA+ translation instead of its archetypes ({reason})"

@@ -64,6 +64,23 @@ fn a_proof_refuses_a_lemma_that_the_configuration_of_the_model_lacks() {
 }
 
 #[test]
+fn a_wrapper_whose_properties_cannot_be_analysed_is_refused() {
+    for text in [
+        "EXTENDS m\nVARIABLE seen\nAll == Init /\\ seen = 0 /\\ [][Next /\\ seen' = seen]_<<vars, seen>>\nEarly == Soon",
+        "VARIABLES now, deadline, pc\nM == INSTANCE m\nAll == M!Spec\nEarly == M!Soon",
+    ] {
+        let project = Project::new(&[
+            ("m.tla", &module("m", MODEL)),
+            ("MC.tla", &module("MC", text)),
+            ("MC.cfg", "SPECIFICATION All INVARIANT Early"),
+        ]);
+        for command in ["verify", "verify --as-tla", "prove"] {
+            project.expect(&format!("{command} MC.tla"), 1, "instant");
+        }
+    }
+}
+
+#[test]
 fn trace_validation_computes_with_the_recorded_instant() {
     let project = Project::new(&[
         ("m.tla", &module("m", MODEL)),

@@ -7,7 +7,7 @@ use crate::base::diagnostic::{Code, Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::front::configuration::configure;
-use crate::ir::resolved::Role;
+use crate::ir::resolved::{Model, Role};
 use crate::ir::trees::Trees;
 use crate::middle::instants::{self, Definitions};
 use crate::middle::specialize::specialize;
@@ -15,7 +15,7 @@ use crate::middle::specialize::specialize;
 impl Compilation {
     /// Checks the uses of instants in the steps and the configured properties. Returns `None` if one is an error.
     pub(super) fn check_instants(&self) -> Option<()> {
-        if !instants::reads_clock(self.model()?) {
+        if !self.model()?.reads_clock() {
             return Some(());
         }
 
@@ -44,7 +44,7 @@ impl Compilation {
     pub fn instant_uses(&self, invariants: &[String]) -> Vec<Diagnostic> {
         let mut out = Diagnostics::default();
         if let Some(configuration) = self.configuration()
-            && self.model().is_some_and(instants::reads_clock)
+            && self.model().is_some_and(Model::reads_clock)
         {
             let mut operators = configuration.checked_operators(&mut Diagnostics::default());
             let entry = |name: &String| (Role::Invariant, name.as_str().into(), Span::default());

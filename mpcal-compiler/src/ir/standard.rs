@@ -267,7 +267,7 @@ table! {
     Effect: Row {
         has_world: true,
         ..call("the service acts as {clause} does; a call lands unless it fails or is abandoned, \
-                and at most 2 abandoned calls with equal arguments are in flight")
+                and at most 2 abandoned calls whose arguments are equal apart from instants are in flight")
     },
     /// The current time.
     Now: Row { is_clock: true, blocking: Blocking::Never, ..row(Kind::Ordinary, "now") },
@@ -375,5 +375,12 @@ impl Model {
     pub fn is_clock(&self, mapping: MappingMacroId) -> bool {
         let standard = self.mapping_macros[mapping.index()].standard;
         standard.is_some_and(Standard::is_clock)
+    }
+
+    /// Returns `true` if a process maps a parameter via `Now`.
+    pub fn reads_clock(&self) -> bool {
+        let processes = self.processes.iter();
+        let mut mappings = processes.flat_map(|process| process.mappings.iter().flatten());
+        mappings.any(|id| self.is_clock(*id))
     }
 }

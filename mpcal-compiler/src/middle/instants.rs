@@ -39,13 +39,6 @@ use crate::base::source::{Sources, Span};
 use crate::ir::normal::Normal;
 use crate::ir::resolved::Model;
 
-/// Returns `true` if a process of `model` maps a parameter via `Now`.
-pub(crate) fn reads_clock(model: &Model) -> bool {
-    let processes = model.processes.iter();
-    let mut mappings = processes.flat_map(|process| process.mappings.iter().flatten());
-    mappings.any(|id| model.is_clock(*id))
-}
-
 /// Reports each use of an instant in the steps and the properties of `model` that may depend on the clock.
 ///
 /// `unresolved` has the formulas that `model` lacks, although a check of the translation evaluates them.
@@ -67,7 +60,7 @@ pub(crate) fn check(
 
 /// Reports the first place at which an instant has the dynamic type. The others usually follow from it.
 pub(crate) fn check_types(sources: &Sources, typed: &TypedModel, out: &mut Diagnostics) {
-    if !reads_clock(&typed.model) {
+    if !typed.model.reads_clock() {
         return;
     }
 

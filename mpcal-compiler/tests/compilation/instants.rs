@@ -7,6 +7,7 @@ const MODEL: &str = r#"---- MODULE m ----
 EXTENDS Integers, Sequences, SequencesExt, FiniteSets, TLC
 CONSTANTS Nil, Limit
 Same(x) == x
+Settles(x) == <>[][x' = x]_x
 Twice(F(_), x) == F(F(x))
 RECURSIVE Deepest(_, _)
 Deepest(n, x) == IF n = 0 THEN x ELSE Deepest(n - 1, x)
@@ -227,6 +228,7 @@ fn a_property_may_read_the_other_fields() {
         "[](Cardinality(InTransit(net[1])) < 2)",
         "[](\\A x \\in replies : [r \\in replies |-> 1][x] = 1)",
         "<>(copied > 0)",
+        "Settles(since)",
         "[](value[1] = 0)",
         "[](vars[1] = 0)",
         "[][Len(log') > Len(log)]_vars",

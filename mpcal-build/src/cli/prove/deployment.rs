@@ -9,6 +9,7 @@ use mpcal_compiler::{Compilation, with_stack};
 use mpcal_exec::SpecCompilation;
 
 use crate::Config;
+use crate::cli::route::refuse_unchecked_instants;
 use crate::cli::verify::proof_assumptions;
 use crate::cli::{Exit, MessageFormat, report};
 
@@ -56,7 +57,7 @@ impl Deployment {
             return Err(Exit::Failure);
         }
 
-        refuse_instant_uses(file, &model, invariants, &config, format)?;
+        refuse_instant_uses(file, spec, &model, invariants, &config, format)?;
 
         let mut assumptions = spec.configured_assumptions().to_vec();
         assumptions.extend(with_stack(|| proof_assumptions(&model, spec.crash_count())));
@@ -71,6 +72,7 @@ impl Deployment {
 /// Fails if a lemma depends on the clock, because its proof would hold only for the checker's constant.
 fn refuse_instant_uses(
     file: &Path,
+    spec: &SpecCompilation,
     model: &Compilation,
     invariants: &[String],
     config: &Config,
@@ -86,6 +88,7 @@ fn refuse_instant_uses(
         &extended
     };
 
+    refuse_unchecked_instants(file, spec, model, format)?;
     let errors = model.instant_uses(invariants);
     if errors.is_empty() {
         return Ok(());

@@ -346,6 +346,8 @@ impl<'a> ModelBuilder<'a, '_> {
             _ => return self.whole(e, parts),
         };
         let arguments = self.exprs(arguments);
+        let may_pass_instants = !arguments.is_empty() && self.model.reads_clock();
+        let error_count = self.out.errors().len();
         let count = parts.given.len();
         let saved = self.enter_definition(occurrence);
         for ((parameter, _), argument) in d.parameters.iter().zip(arguments) {
@@ -358,6 +360,11 @@ impl<'a> ModelBuilder<'a, '_> {
         parts.depth -= 1;
         parts.given.truncate(count);
         self.leave_module(saved);
+
+        // The check `instant-use` reads the text of a refused formula, which would not show the arguments.
+        if may_pass_instants && self.out.errors().len() > error_count {
+            self.refuse(e, "its definition has a part that cannot be checked");
+        }
     }
 
     fn refuse(&mut self, e: &ast::Expr, why: &str) {

@@ -178,7 +178,7 @@ impl<'m> Analysis<'m> {
         };
 
         // A standard macro only stores, finds, drops and type-checks the values that pass through it. Merging those that
-        // differ only in their instants removes none of its behaviours.
+        // differ only in their instants removes none of its behaviours, except through the stated bound of `Effect`.
         if misuse != Misuse::Dynamic && self.is_standard_text(span) {
             return;
         }

@@ -90,7 +90,7 @@ impl Analysis<'_> {
             .find_map(|world| origin(&self.variables[world.index()]));
         let mut added = Vec::new();
         for (variable, taint) in model.variables.iter().zip(&self.variables) {
-            for suffix in ["Held", "Pending", "Results", "Orphans"] {
+            for suffix in ["Held", "Pending", "Results", "Orphans", "Unacked", "Late"] {
                 let name = || format!("{}{suffix}", variable.name);
                 added.extend(origin(taint).or(of_world).map(|origin| (name(), origin)));
             }
