@@ -1,4 +1,4 @@
-//! Model checks of mpcal-raft's library `ReplicatedLog`, and of its refinement by the model of Raft.
+//! Model checks of mpcal-raft's library `ReplicatedLog`, of its refinement by the model of Raft, and of the rules for a failover.
 
 use std::fs;
 
@@ -94,4 +94,27 @@ fn three_servers_refine_the_log_on_random_walks() {
         &entries,
         NO_REFINEMENT,
     );
+}
+
+#[test]
+fn a_failover_refines_a_crash_only_with_every_fencing_rule() {
+    expect("failover.tla", "", &[], CORRECT);
+
+    for (rule, invariant) in [
+        ("recover after the claim", "NoWriteIsLost"),
+        ("refuse another epoch", "NoWriteIsLost"),
+        ("confirm reads too", "NoReadIsStale"),
+        ("release only earlier steps", "NoReadIsStale"),
+        ("refuse older handshakes", "MessagesKeepTheirOrder"),
+        ("close older connections", "MessagesKeepTheirOrder"),
+        ("store the latest epoch", "MessagesKeepTheirOrder"),
+    ] {
+        let omitted = format!("Omitted = {rule:?}");
+        let only_invariant = [&omitted, &format!("INVARIANTS {invariant}"), "PROPERTY"];
+        let verdict = format!("invariant {invariant} is violated");
+        expect("failover.tla", "", &only_invariant, &verdict);
+
+        let only_refinement = [&omitted, "INVARIANTS"];
+        expect("failover.tla", "", &only_refinement, "IsCrash is violated");
+    }
 }
