@@ -21,8 +21,8 @@ use crate::store::{CORRUPT_ALARM, KeyRange};
 #[derive(Clone)]
 pub(crate) struct LocalStore {
     machine: Shared<Machine>,
-    /// The channel that signals each change of the store. A separate task sends the signals, so that waking all
-    /// watchers does not slow down the Raft server's steps.
+    /// The channel that signals each change of the store. A separate task sends the signals, so that no commit
+    /// holds its locks while the watchers are woken.
     changes: signal::Receiver<()>,
     past: Arc<PastIndex>,
 }

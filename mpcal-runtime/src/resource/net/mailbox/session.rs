@@ -4,8 +4,8 @@
 //! numbered, and the number acts as a fencing token: only the latest connection may deliver messages, register for
 //! wake-ups and acknowledge. Each of these operations runs while the session's connection number is locked.
 //!
-//! The same holds across a restart of the process. A checked crash may cut a sender's queue but never reorders it, so a
-//! message that is still in flight from the previous run must not arrive after one from the new run.
+//! On a standard link, the same holds across a restart of the process. A checked crash may cut a sender's queue but never
+//! reorders it, so a message that is still in flight from the previous run must not arrive after one from the new run.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
