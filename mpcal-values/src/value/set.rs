@@ -124,6 +124,24 @@ impl<T: Data> Set<T> {
         self.iter_between(|item| item < from, |item| to.is_some_and(|to| item >= to))
     }
 
+    /// Iterates in ascending order over the elements that follow `last`, or over all if it is `None`.
+    ///
+    /// Use it for paging: `last` is the end of the previous page, and need not be in the set any more.
+    ///
+    /// # Examples
+    ///
+    /// ```
+    /// use mpcal_values::Set;
+    ///
+    /// let ids: Set<i64> = [10, 20, 30, 40].into_iter().collect();
+    /// assert!(ids.after(None).take(2).eq(&[10, 20]));
+    /// assert!(ids.after(Some(&20)).eq(&[30, 40]));
+    /// assert!(ids.after(Some(&35)).eq(&[40]));
+    /// ```
+    pub fn after(&self, last: Option<&T>) -> Iter<'_, T> {
+        self.iter_between(|item| Some(item) <= last, |_| false)
+    }
+
     /// Adds `item` to the set.
     pub fn insert(&mut self, item: T) {
         if let (Repr::Word(word), Some(bit)) = (&mut self.0, bit(&item)) {
@@ -421,6 +439,7 @@ mod tests {
             let expected: std::collections::BTreeSet<_> = items.iter().copied().collect();
             for from in bounds {
                 assert!(items.range(&from, None).eq(expected.range(from..)));
+                assert!(items.after(Some(&from)).eq(expected.range(from + 1..)));
                 for to in bounds {
                     let inside = expected.range(from..to.max(from));
                     assert_eq!(items.range(&from, Some(&to)).len(), inside.clone().count());

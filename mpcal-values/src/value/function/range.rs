@@ -29,6 +29,22 @@ impl<K: Data, V: Data> Function<K, V> {
             .map(|(key, value)| (key.clone(), value))
     }
 
+    /// Iterates in key order over the entries that follow the key `last`, like [`Set::after`](crate::Set::after).
+    ///
+    /// # Examples
+    ///
+    /// ```
+    /// use mpcal_values::Function;
+    ///
+    /// let squares: Function<i64, i64> = [(1, 1), (3, 9), (5, 25)].into_iter().collect();
+    /// assert!(squares.after(Some(&3)).eq([(5, &25)]));
+    /// assert_eq!(squares.after(None).count(), 3);
+    /// ```
+    pub fn after<'f>(&'f self, last: Option<&'f K>) -> impl Iterator<Item = (K, &'f V)> + 'f {
+        self.iter_between(|key| Some(key) <= last, |_| false)
+            .map(|(key, value)| (key.clone(), value))
+    }
+
     /// Returns the number of entries that [`range`](Self::range) yields, without visiting them.
     #[must_use]
     pub fn count_in(&self, from: &K, to: Option<&K>) -> usize {
