@@ -217,9 +217,13 @@ pub(super) fn of_removed(old: &Item, added: &[&Item], model: &Model) -> Finding 
             "`{name}` seems to be renamed to `{}`, so {effect}",
             new.name
         ))
-        .help(format!(
-            "keep the name `{name}`, by which the runtime finds the data"
-        ))
+        .help(if old.role == Role::Alarms {
+            format!(
+                "keep the name `{short_name}`, or pass `PROCESS(_).{short_name}` to `stored_as`, with the name of the process declaration"
+            )
+        } else {
+            format!("keep the name `{name}`, by which the runtime finds the data")
+        })
         .at(Version::New, Some(new.span)),
         (None, Some(span), Area::Storage) if old.is_declared || super::declares_storage(model) => {
             let remedy = match old.role {

@@ -46,10 +46,10 @@ pub(super) fn findings(
         else {
             add(
                 format!(
-                    "the process `{name}` is removed or renamed, and its node's log and its calls are named after it"
+                    "the process `{name}` is removed or renamed, and its node's log, its calls and its alarms are named after it"
                 ),
                 format!(
-                    "keep the name, or keep the nodes' names in a cluster file and pass `--ignore {name}`"
+                    "keep the name; or keep the nodes' names in a cluster file, call `.stored_as(\"NEW(_).PARAMETER\", \"{name}(_).PARAMETER\")` for each call and alarm, and pass `--ignore {name}`"
                 ),
                 Version::Old,
                 before.span,
@@ -72,13 +72,17 @@ pub(super) fn findings(
                     "`{name}` has no call `{call}` any more, so a call that is in progress never returns"
                 ),
                 format!(
-                    "keep the parameter's name, or upgrade between calls and pass `--ignore {name}`"
+                    "keep the parameter's name; or upgrade between calls, give the old name `{name}(_).{call}` to `stored_as` or discard its value, and pass `--ignore {name}`"
                 ),
                 Version::New,
                 after.span,
             );
         }
-        for alarm in alarms(new, after).difference(&alarms(old, before)) {
+
+        // An alarm that replaces another is reported as a rename.
+        let (old_alarms, new_alarms) = (alarms(old, before), alarms(new, after));
+        let added = new_alarms.difference(&old_alarms);
+        for alarm in added.filter(|_| new_alarms.len() > old_alarms.len()) {
             add(
                 format!(
                     "the new alarm `{alarm}` of `{name}` starts disarmed, so a restarted process that waits for it may never continue"
