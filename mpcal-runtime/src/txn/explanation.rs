@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::value::{Value, with_excerpts};
 
-/// The maximum number of distinct paths that an explanation lists.
+/// The number of paths from which an explanation adds only those that stop at a new statement or parameter.
 const MAX_PATHS: usize = 32;
 
 /// One blocked path through a step, that is, one combination of its `either` and `with` choices and of its senders.
@@ -39,6 +39,18 @@ pub enum Obstacle {
     Other,
     /// The end of a path that changes nothing, in a process that uses a `MessageSet`.
     NoEffect,
+}
+
+impl Obstacle {
+    /// Returns `true` if the two obstacles differ at most in their indices.
+    fn is_like(&self, other: &Self) -> bool {
+        if let (Self::Read(one), Self::Read(another)) | (Self::Write(one), Self::Write(another)) =
+            (self, other)
+        {
+            return one.split('[').next() == another.split('[').next();
+        }
+        self == other
+    }
 }
 
 impl fmt::Display for BlockedPath {
@@ -99,8 +111,31 @@ impl Explanation {
     /// Adds the current path to the blocked ones.
     pub(crate) fn end_path(&mut self) {
         let path = std::mem::take(&mut self.current);
-        if self.paths.len() < MAX_PATHS && !self.paths.contains(&path) {
+        let has_room = self.paths.len() < MAX_PATHS;
+        let is_covered = |known: &BlockedPath| {
+            *known == path || !has_room && known.obstacle.is_like(&path.obstacle)
+        };
+        if !self.paths.iter().any(is_covered) {
             self.paths.push(path);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn many_paths_of_one_branch_do_not_hide_another() {
+        let mut explanation = Explanation::default();
+        let alarms = (0..1000).map(|index| format!("alarm[{index}]"));
+        for resource in alarms.chain(["requests".to_owned()]) {
+            explanation.current.obstacle = Obstacle::Read(resource);
+            explanation.end_path();
+        }
+
+        assert_eq!(explanation.paths.len(), MAX_PATHS + 1);
+        let last = explanation.paths[MAX_PATHS].to_string();
+        assert_eq!(last, "waits to read `requests`");
     }
 }
