@@ -506,7 +506,7 @@ fn as_text(verdict: &Verdict, recording: &Recording) -> String {
         }
         Verdict::Open(frontier) => {
             format!(
-                "trace validation is inconclusive: the search reached a limit\n{}",
+                "trace validation is inconclusive: the search found no match, but was not exhaustive\n{}",
                 divergence_text(frontier)
             )
         }
