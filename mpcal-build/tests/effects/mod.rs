@@ -75,7 +75,7 @@ fn crash_branches_do_not_replace_the_crash_that_ends_a_call() {
 EXTENDS Naturals, TLC
 Add(sum, amount) == {[world |-> sum + amount, result |-> TRUE]}
 (* --mpcal M {
-  import Effect, Crash;
+  import Effect, Crash, restart;
   \* @durable
   archetype Caller(ref service, ref crash) {
     pay: either { await crash; restart(); } or { service := 1; };

@@ -75,7 +75,7 @@ fn a_wrapper_whose_properties_cannot_be_analysed_is_refused() {
             ("MC.cfg", "SPECIFICATION All INVARIANT Early"),
         ]);
         for command in ["verify", "verify --as-tla", "prove"] {
-            project.expect(&format!("{command} MC.tla"), 1, "instant");
+            project.expect(&format!("{command} MC.tla"), 2, "uses of instants");
         }
     }
 }
