@@ -109,7 +109,7 @@ fn a_failover_refines_a_crash_only_with_every_fencing_rule() {
         ("close older connections", "MessagesKeepTheirOrder"),
         ("store the latest epoch", "MessagesKeepTheirOrder"),
     ] {
-        let omitted = format!("Omitted = {rule:?}");
+        let omitted = format!("CONSTANT Omitted = {rule:?}");
         let only_invariant = [&omitted, &format!("INVARIANTS {invariant}"), "PROPERTY"];
         let verdict = format!("invariant {invariant} is violated");
         expect("failover.tla", "", &only_invariant, &verdict);
