@@ -9,7 +9,8 @@ const LIMITS: [&str; 2] = [
 
 #[test]
 fn growing_values_end_in_a_checkpoint_that_resumes() {
-    let body = r"VARIABLE x Init == x = <<>> Next == x' = Append(x, 1)";
+    // These values share no parts. Those of one growing sequence compress so well that the search may never stop.
+    let body = r"VARIABLE x Init == x = <<0>> Next == x' = [n \in 1..256 |-> x[1] * n + 1]";
     let script = format!(
         r#"{}; "$0" verify --threads 1 --checkpoint saved M.tla"#,
         LIMITS[0]
