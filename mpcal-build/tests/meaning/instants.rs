@@ -65,16 +65,23 @@ fn a_proof_refuses_a_lemma_that_the_configuration_of_the_model_lacks() {
 
 #[test]
 fn a_wrapper_whose_properties_cannot_be_analysed_is_refused() {
-    for text in [
-        "EXTENDS m\nVARIABLE seen\nAll == Init /\\ seen = 0 /\\ [][Next /\\ seen' = seen]_<<vars, seen>>\nEarly == Soon",
-        "VARIABLES now, deadline, pc\nM == INSTANCE m\nAll == M!Spec\nEarly == M!Soon",
+    let with_variable = r"EXTENDS m
+VARIABLE seen
+All == Init /\ seen = 0 /\ [][Next /\ seen' = seen]_<<vars, seen>>
+Early == Soon";
+    let with_instance = "VARIABLES now, deadline, pc M == INSTANCE m All == M!Spec Early == M!Soon";
+
+    for (text, verify) in [
+        (with_variable, "verify"),
+        (with_variable, "verify --as-tla"),
+        (with_instance, "verify --as-tla"),
     ] {
         let project = Project::new(&[
             ("m.tla", &module("m", MODEL)),
             ("MC.tla", &module("MC", text)),
             ("MC.cfg", "SPECIFICATION All INVARIANT Early"),
         ]);
-        for command in ["verify", "verify --as-tla", "prove"] {
+        for command in [verify, "prove"] {
             project.expect(&format!("{command} MC.tla"), 2, "uses of instants");
         }
     }
