@@ -78,11 +78,7 @@ pub(super) fn findings(
                 after.span,
             );
         }
-
-        // An alarm that replaces another is reported as a rename.
-        let (old_alarms, new_alarms) = (alarms(old, before), alarms(new, after));
-        let added = new_alarms.difference(&old_alarms);
-        for alarm in added.filter(|_| new_alarms.len() > old_alarms.len()) {
+        for alarm in alarms(new, after).difference(&alarms(old, before)) {
             add(
                 format!(
                     "the new alarm `{alarm}` of `{name}` starts disarmed, so a restarted process that waits for it may never continue"

@@ -423,8 +423,9 @@ fn alarms_are_stored_state() {
     assert!(compare(&timer, text).contains("starts disarmed"));
     assert!(compare(text, &timer).contains("`A.due` is no longer durable"));
 
+    // The new name may also be an unrelated alarm, which nothing has armed.
     let renamed = compare(text, &text.replace("due", "late"));
-    assert!(renamed.contains("seems to be renamed") && !renamed.contains("never continue"));
+    assert!(renamed.contains("seems to be renamed") && renamed.contains("never continue"));
 
     let by_name = text
         .replace("due[1]", r#"due["a"]"#)
