@@ -26,6 +26,7 @@ pub struct Config {
     election_timeout: Duration,
     request_timeout: Duration,
     snapshot_bytes: u32,
+    pub(crate) is_embedded: bool,
     pub(crate) port: Port,
     pub(crate) mailboxes: MailboxConfig,
 }
@@ -47,6 +48,8 @@ pub(crate) struct Settings {
     pub assumes_new: bool,
     /// `true` if no group may have data from an earlier start.
     pub is_first_start: bool,
+    /// `true` if the node stores the log of a generated node, which reports the problems and whose steps are the model's.
+    pub is_embedded: bool,
     pub election_timeout: Duration,
     pub request_timeout: Duration,
     pub snapshot_bytes: i64,
@@ -67,6 +70,7 @@ impl Config {
             election_timeout: Duration::from_millis(500),
             request_timeout: Duration::from_secs(10),
             snapshot_bytes: 8 << 20,
+            is_embedded: false,
             port: Port::OwnAddress,
             mailboxes: MailboxConfig::default(),
         }
@@ -228,6 +232,7 @@ impl Config {
             founders: self.founders.clone(),
             assumes_new: self.assumes_new,
             is_first_start: self.is_first_start,
+            is_embedded: self.is_embedded,
             election_timeout,
             request_timeout: self.request_timeout,
             snapshot_bytes: self.snapshot_bytes.into(),

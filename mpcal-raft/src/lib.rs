@@ -46,6 +46,8 @@ pub use crate::config::Config;
 pub use crate::disk_state_machine::{Batch, DiskStateMachine, OnDisk, StoreResult};
 pub use crate::error::{Error, Result};
 pub use crate::ledger::Member;
+#[cfg(feature = "replicas")]
+pub use crate::node::replication;
 pub use crate::node::{Follower, Node, Replica, Status};
 pub use crate::replicated_log::{LogSeed, ReplicatedLog};
 pub use crate::state_machine::{Replicated, StateMachine};

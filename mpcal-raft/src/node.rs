@@ -9,6 +9,8 @@ mod on_disk;
 mod problems;
 mod recovery;
 mod replica;
+#[cfg(feature = "replicas")]
+mod replicated_node;
 mod restored;
 mod server;
 mod status;
@@ -30,6 +32,8 @@ pub use self::leadership::Follower;
 use self::lifecycle::StartedGroup;
 use self::problems::{Findings, WatchedGroups};
 pub use self::replica::Replica;
+#[cfg(feature = "replicas")]
+pub use self::replicated_node::replication;
 pub use self::status::Status;
 use crate::applier::{Applier, Backend, MemoryBackend};
 use crate::config::{Config, Settings};
@@ -110,13 +114,15 @@ impl Node {
 
         let watched = Arc::<WatchedGroups>::default();
         let findings = Arc::<Findings>::default();
-        tasks.spawn(host::task(problems::report(
-            settings.clone(),
-            wal.clone(),
-            transport.clone(),
-            watched.clone(),
-            findings.clone(),
-        )));
+        if !settings.is_embedded {
+            tasks.spawn(host::task(problems::report(
+                settings.clone(),
+                wal.clone(),
+                transport.clone(),
+                watched.clone(),
+                findings.clone(),
+            )));
+        }
 
         let running = RunningNode {
             settings: settings.clone(),

@@ -27,6 +27,7 @@
 //! | run a node in the simulator | [`Deployment::run_node`] |
 //! | reach a process's clients and variables | [`NodeHandle::process`], [`RunningCluster::process`] |
 //! | run many instances of the model on the same nodes | [`Settings::shards`], [`NodeHandle::shard`] |
+//! | survive the loss of a machine | the generated method `replicate`, [`Address::of_replicas`](crate::host::Address::of_replicas) |
 //! | run two models on the same nodes | the generated method `embed`, [`Process::embedded`], [`seam`] |
 
 mod aliasing;
@@ -55,6 +56,9 @@ mod plan;
 #[cfg(feature = "deploy")]
 mod program;
 mod query;
+#[cfg(feature = "replicas")]
+#[doc(hidden)]
+pub mod replica;
 mod replication;
 mod report;
 mod running;
@@ -78,7 +82,7 @@ pub use self::backup::Backup;
 #[cfg(feature = "deploy")]
 #[doc(hidden)]
 pub use self::cluster::file::outline::ClusterOutline;
-pub use self::cluster::{Cluster, LostData, NodeSpec, ResourceSettings, Settings};
+pub use self::cluster::{Cluster, LostData, NodeSpec, ReplicaSpec, ResourceSettings, Settings};
 use self::definition::{Definition, Service};
 pub use self::embedded::seam;
 pub use self::error::{BoxError, Error, Result};
@@ -112,6 +116,15 @@ impl<T, F: Future<Output = Result<T, BoxError>> + Send + 'static> Task<T> for F 
 pub trait Deployable: Wiring {}
 
 impl<M: Wiring> Deployable for M {}
+
+/// The consensus protocol of replicated nodes, for the generated method `replicate`. `mpcal_raft::replication` returns it.
+#[derive(Clone)]
+pub struct Replication {
+    #[cfg(feature = "replicas")]
+    start: replica::StartGroup,
+    #[cfg(not(feature = "replicas"))]
+    _unavailable: std::convert::Infallible,
+}
 
 /// The time for which [`Deployment::restart`] waits for the node's peers.
 const RESTART_LIMIT: Duration = Duration::from_secs(30);
@@ -155,6 +168,12 @@ impl<M: Wiring> Deployment<M> {
     #[must_use]
     pub fn in_memory(mut self) -> Self {
         self.edit().bindings.is_in_memory = true;
+        self
+    }
+
+    #[must_use]
+    pub fn replicate(mut self, replication: Replication) -> Self {
+        self.edit().replication = Some(replication);
         self
     }
 
@@ -328,6 +347,9 @@ impl<M: Wiring> Deployment<M> {
 
     /// Starts the node `name` of `cluster`. It recovers from its log, and reconnects to its peers as they come up.
     ///
+    /// For a replicated node, `name` is [that of a replica](NodeSpec::replica_names). A replica starts at once, and its calls
+    /// wait for a leader.
+    ///
     /// Start the nodes concurrently, because this can wait for them. A node with an empty directory waits until each peer
     /// that may keep a log has confirmed that it is [new](Settings::is_new). If a crash has left a write to a
     /// [replicated](BindContext::replicated) variable in doubt, the node waits for a majority of that variable's nodes.
@@ -373,7 +395,8 @@ impl<M: Wiring> Deployment<M> {
         Ok(RunningCluster::new(cluster.clone(), vec![node]))
     }
 
-    /// Starts the node of the process `id` again after it was [killed](RunningCluster::kill), and adds it to `running`.
+    /// Starts the node of the process `id` again after it was [killed](RunningCluster::kill), and adds it to `running`. For a
+    /// replicated node, starts the first replica that is down.
     ///
     /// # Errors
     /// Fails if no node lists the process, or if the node fails to [start](Self::start). Also fails if the node waits for
@@ -384,7 +407,9 @@ impl<M: Wiring> Deployment<M> {
         id: impl Data,
     ) -> Result<()> {
         let cluster = running.cluster();
-        let name = cluster.node_of(id)?;
+        let names = cluster.nodes[cluster.position(cluster.node_of(id)?)?].replica_names();
+        let is_down = |name: &&String| running.nodes().iter().all(|node| node.name() != *name);
+        let name = names.iter().find(is_down).unwrap_or(&names[0]);
         let mut cluster = cluster.erased();
         cluster.settings.is_new = false;
 

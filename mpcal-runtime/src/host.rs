@@ -52,7 +52,7 @@ pub use self::disk::{Access, Disk, DiskFile, disk};
 use self::inspection::{Inspection, LogPosition, StepEffects};
 pub use self::network::{Accept, Address, AddressError, Channels, Duplex, Listener, Stream};
 pub(crate) use self::network::{
-    Admission, Dial, Gate, HandshakeStage, Members, PeerPosition, PendingHandshakes,
+    Admission, Dial, Fence, Gate, HandshakeStage, Members, PeerPosition, PendingHandshakes,
     RESOLVE_INTERVAL, Warnings,
 };
 use self::os::Os;
@@ -125,6 +125,12 @@ pub trait Host: Send + Sync + 'static {
     /// any later records.
     fn recovered(&self, last: LogPosition) {
         let _ = last;
+    }
+
+    /// Notifies the host that its replica has claimed `epoch`, and is about to recover its node's log. A replica with an earlier
+    /// epoch may still take steps, none of whose output leaves it.
+    fn leads(&self, epoch: u64) {
+        let _ = epoch;
     }
 
     /// Runs blocking or long-running `work` in the background, on a new thread called `name`.

@@ -57,6 +57,14 @@ pub fn describe() {
         ),
         ("mpcal_problem", "1 while the problem lasts"),
         (
+            "mpcal_replica_leads",
+            "1 while this replica runs its node's processes",
+        ),
+        (
+            "mpcal_replica_epoch",
+            "The number of times that a replica has taken over",
+        ),
+        (
             "mpcal_certificate_expiry_timestamp_seconds",
             "The end of a certificate's validity",
         ),
@@ -181,6 +189,13 @@ pub(crate) fn dropped_log_line() {
 /// Returns the gauge that shows whether `subject` has a problem of the given `kind`.
 pub(crate) fn problem(kind: &'static str, subject: String) -> Gauge {
     metrics::gauge!("mpcal_problem", "kind" => kind, "subject" => subject)
+}
+
+/// Returns the gauges that show whether the replica `name` leads, and the epoch that it knows.
+#[cfg(feature = "replicas")]
+pub(crate) fn replica(name: &str) -> [Gauge; 2] {
+    ["mpcal_replica_leads", "mpcal_replica_epoch"]
+        .map(|gauge| metrics::gauge!(gauge, "replica" => name.to_owned()))
 }
 
 /// Returns the gauge for the time at which the TLS certificate in the file `certificate` ends.

@@ -52,6 +52,8 @@ pub use self::call::{CallConfig, Caller, Service};
 pub(crate) use self::checked::{AcceptedSet, RequestFilter};
 pub use self::checked::{CheckedClient, CheckedSender, RequestError};
 pub(crate) use self::client::PairingTable;
+#[cfg(feature = "replicas")]
+pub(crate) use self::client::{CallOutcome, CallRelay};
 pub use self::client::{ClientHandle, ReplyQueue, RequestQueue};
 pub use self::crash::NoCrash;
 pub(crate) use self::events::{EventBuffer, EventCell, EventPublisher, NextEvent};

@@ -8,6 +8,8 @@
 //! [`FlushBarrier`] holds the positions of those records. Barriers propagate with the data, from cells to the
 //! archetypes that read them, and on to the cells and messages that those archetypes write.
 //!
+//! **Replication.** The log of a replicated node goes to a Raft group instead, and its barriers also hold tickets.
+//!
 //! **Failure.** If an fsync fails, output that waits for it is never released, and the next use of a durable resource
 //! stops the node. The same happens within a second if a file of the log is deleted, replaced or overwritten. A
 //! compaction that lacks space or file descriptors is only postponed.
@@ -23,11 +25,13 @@ mod byte_migration;
 mod catalog;
 mod claims;
 mod compact;
+mod compactor;
 mod content;
 mod cut;
 mod deferred;
 mod entry;
 mod extent;
+mod fence;
 mod files;
 mod format2;
 mod health;
@@ -40,6 +44,9 @@ mod read;
 mod reclaim;
 mod record;
 mod recovery;
+#[cfg(feature = "replicas")]
+#[doc(hidden)]
+pub mod replicated;
 mod schema;
 mod scrub;
 mod watch;
@@ -57,20 +64,23 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::sync::{Notify, oneshot};
+use tokio::sync::{Notify, mpsc, oneshot};
 
 pub(crate) use self::barrier::CellBarrier;
 pub use self::barrier::FlushBarrier;
 pub use self::byte_migration::Part;
 use self::catalog::Catalog;
 pub(crate) use self::catalog::{ChangeEmitter, INTENTION, LoggedResource, name_in_use};
+use self::compact::Upload;
+use self::compactor::Observer;
 pub(crate) use self::content::ResourceContent;
 pub(crate) use self::cut::{CutFile, LogEnd, WeakWal, check_records};
 use self::deferred::DeferredQueue;
 pub use self::entry::Entry;
 pub(crate) use self::entry::encode_in_chunks;
+use self::fence::Rounds;
 use self::files::LogFiles;
-use self::log_file::{LogFile, Observer};
+use self::log_file::LogFile;
 use self::read::LogContents;
 use self::reclaim::Reclamation;
 use self::schema::Migrations;
@@ -167,12 +177,17 @@ pub trait Storage: Send + 'static {
     fn flush(&mut self) -> io::Result<()>;
 }
 
-type BoxedFuture<'s> = Pin<Box<dyn Future<Output = ()> + Send + 's>>;
+type BoxedFuture<'s, T = ()> = Pin<Box<dyn Future<Output = T> + Send + 's>>;
 
 /// A [`Storage`] that can discard obsolete records by compaction.
 trait CompactingStorage: Storage {
     /// Notes that records were appended whose length without packing is `plain_length`.
     fn record_growth(&mut self, _plain_length: u64) {}
+
+    /// Runs the round of a replicated log that commits the appended records, which end at the position `last`.
+    fn replicate(&mut self, _last: u64) -> BoxedFuture<'_, io::Result<()>> {
+        Box::pin(async { Ok(()) })
+    }
 
     /// Notes that the records up to `position` are on disk, before any output that depends on them is released.
     fn record_flush(&mut self, _position: u64) -> io::Result<()> {
@@ -287,6 +302,9 @@ struct WalInner {
     work: Notify,
     /// The sequence number of the last record that is on disk.
     flushed: AtomicU64,
+    /// The queue of the snapshots that the replicas are to install, or `None` unless the log is replicated.
+    uploads: Option<mpsc::UnboundedSender<Upload>>,
+    rounds: Rounds,
     /// The start of the write that is under way.
     write_began_at: Mutex<Option<tokio::time::Instant>>,
     /// The path of the log, if it is a file.
@@ -298,7 +316,7 @@ struct WalInner {
     ended: AtomicBool,
     /// Notified whenever `flushed`, `failed` or `ended` changes.
     progress: Notify,
-    /// Wakes the tasks that wait for the log to fail. It is separate from `progress`, so that those tasks are not woken
+    /// Wakes the tasks that wait for the log to fail or to stop. It is separate from `progress`, so that those tasks are not woken
     /// by every flush.
     failure: Notify,
     /// The callers of [`Wal::compact`] whose compaction has not started yet.
@@ -749,6 +767,7 @@ impl Wal {
     }
 
     /// Waits until the record at `position` is on disk. Never completes if the log fails first.
+    #[cfg(test)]
     async fn wait_flushed(&self, position: u64) {
         if !self.0.wait_flushed(position).await {
             std::future::pending().await
@@ -774,6 +793,8 @@ impl WalInner {
             writer: Mutex::new(None),
             work: Notify::new(),
             flushed: AtomicU64::new(found.last),
+            uploads: None,
+            rounds: Rounds::default(),
             write_began_at: Mutex::new(None),
             path: OnceLock::new(),
             failed: AtomicBool::new(false),
@@ -817,21 +838,14 @@ impl WalInner {
 
     /// Waits until the record at `position` is on disk. Returns `false` if the log stops before that.
     async fn wait_flushed(&self, position: u64) -> bool {
-        loop {
-            let progress = self.progress.notified();
-            if self.flushed() >= position {
-                return true;
-            }
-            // Check again below: the final flush may have completed since the first check.
-            if self.has_stopped() {
-                return self.flushed() >= position;
-            }
-            progress.await;
-        }
+        self.reach(barrier::Mark::at(position)).await
     }
 
     fn fail(&self, error: &io::Error) {
-        tracing::error!(%error, "the write-ahead log has failed");
+        // Every run of a replicated node ends like this, and its replica logs the cause.
+        if !self.is_replicated() {
+            tracing::error!(%error, "the write-ahead log has failed");
+        }
         self.pending.lock().reason = Some(error.to_string());
         self.usable.store(false, Ordering::Release);
         self.failed.store(true, Ordering::Release);

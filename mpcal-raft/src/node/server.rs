@@ -151,8 +151,11 @@ impl RunningNode {
             settled: group.settled.clone(),
             machine: group.machine.clone(),
         };
-        let mut driver =
-            Driver::new(Server::new(id, &group.constants, parameters).map_err(Error::bug)?);
+        let server = Server::new(id, &group.constants, parameters).map_err(Error::bug)?;
+        let mut driver = match self.settings.is_embedded {
+            true => Driver::unobserved(server),
+            false => Driver::new(server),
+        };
         let (requests, batching) = Requests::start(group, submit, answers);
 
         let started = StartedGroup {

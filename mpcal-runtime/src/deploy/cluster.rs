@@ -2,6 +2,7 @@
 
 #[cfg(feature = "deploy")]
 pub(super) mod file;
+mod replicas;
 
 use std::any::Any;
 use std::collections::BTreeMap;
@@ -12,6 +13,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use self::replicas::ReplicaSpec;
+pub(super) use self::replicas::Seat;
 use super::choices::GivenValues;
 use super::error::{Error, Result, list};
 use super::model::{AnyConstants, typed};
@@ -43,13 +46,15 @@ type StepLogs = dyn Fn(&str) -> io::Result<StepLog> + Send + Sync;
 /// A cluster whose type of constants is erased, so that most of a deployment is compiled once for all models.
 pub(super) type AnyCluster = Cluster<dyn Any + Send + Sync>;
 
-/// The description of one node, which is one operating-system process with one port.
+/// The description of one node, which is one operating-system process with one port, or one for each of its replicas.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct NodeSpec {
     /// The node's name, which consists of ASCII letters, digits, `-`, `_` and `.`. The node's log is `NAME.wal`.
     pub name: String,
     /// The address at which peers reach the node. A host name is resolved for each connection.
+    ///
+    /// A node is replicated if this is [the address of several replicas](Address::of_replicas).
     pub address: Address,
     /// The address on which the node listens. By default, this is `address` if that has an IP address or a name that
     /// resolves only to loopback, and otherwise the port of `address` on all IPv4 interfaces.
@@ -63,6 +68,8 @@ pub struct NodeSpec {
     pub metrics: Option<SocketAddr>,
     /// The program's own settings, which it reads with [`NodeHandle::setting`](super::NodeHandle::setting).
     pub settings: BTreeMap<String, String>,
+    /// The keys in which the replicas differ from the node, in the order of their addresses. The list may end early.
+    pub replicas: Vec<ReplicaSpec>,
 }
 
 /// The settings that all nodes of a cluster share.
@@ -104,6 +111,8 @@ pub struct Settings {
     pub shards: usize,
     /// The maximum number of members of open sets that are connected at one time. Default: 256.
     pub max_members: usize,
+    /// The time without a leader after which the replicas of a node elect another. Default: 300 ms.
+    pub election_timeout: Duration,
     /// The settings of all links, including the secret and TLS. The model determines `delivery` and `model`.
     pub mailboxes: MailboxConfig,
     /// The settings of the write-ahead logs.
@@ -169,6 +178,7 @@ impl Default for Settings {
             expose_variables: false,
             shards: 1,
             max_members: 256,
+            election_timeout: Duration::from_millis(300),
             mailboxes: MailboxConfig::default(),
             log: WalConfig::default(),
             failure_detector: FailureDetectorConfig::default(),
@@ -205,6 +215,7 @@ impl NodeSpec {
             data: None,
             metrics: None,
             settings: BTreeMap::new(),
+            replicas: Vec::new(),
         }
     }
 

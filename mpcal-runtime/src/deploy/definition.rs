@@ -6,7 +6,6 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use super::aliasing;
 use super::choices::GivenValues;
 use super::cluster::{AnyCluster, NodeSpec, Settings};
 use super::error::{self, BoxError, Error, Result};
@@ -15,6 +14,7 @@ use super::model::{AnyConstants, AnyModel, Source};
 use super::node::NodeCore;
 use super::plan::{Fault, Plan};
 use super::wiring::{Bindings, Console, Launches, Mode, NodeWiring, Start};
+use super::{Replication, aliasing};
 use crate::base::identity::Identity;
 use crate::host::{Boxed, log_warning};
 
@@ -44,6 +44,7 @@ pub(super) struct Definition {
     pub(super) hooks: Vec<Arc<Hook>>,
     pub(super) services: Vec<Service>,
     pub(super) embeddings: Vec<Arc<Embedding>>,
+    pub(super) replication: Option<Replication>,
 }
 
 impl Definition {
@@ -55,6 +56,7 @@ impl Definition {
             hooks: Vec::new(),
             services: Vec::new(),
             embeddings: Vec::new(),
+            replication: None,
         })
     }
 
@@ -182,12 +184,7 @@ impl Definition {
     ) -> Result<()> {
         let is_first_shard = core.shard == 0;
         core.open_embedded(launches)?;
-        // A service of the whole node may serve any process, so it leaves nothing to the console.
-        let served: Option<Vec<_>> = self
-            .services
-            .iter()
-            .map(|service| service.process)
-            .collect();
+        let served = self.served();
         let start = Start {
             core,
             spawns: &mut launches.spawns,
@@ -198,13 +195,28 @@ impl Definition {
             &mut NodeWiring::new(Mode::Start(start), &self.bindings),
         )?;
         launches.services.append(&mut core.resources.lock().tasks);
-        launches.services.extend(
-            self.services
-                .iter()
-                .filter(|service| is_first_shard || service.process.is_some())
-                .flat_map(|service| (service.tasks)(core)),
-        );
+        // The services of a replicated node outlive its runs.
+        if core.fence().is_none() {
+            self.add_services(core, launches);
+        }
         Ok(())
+    }
+
+    /// Returns the process declarations that have a service, or `None` if one serves the whole node. Such a service may serve
+    /// any process, so it leaves nothing to the console.
+    pub(super) fn served(&self) -> Option<Vec<&'static str>> {
+        self.services
+            .iter()
+            .map(|service| service.process)
+            .collect()
+    }
+
+    pub(super) fn add_services(&self, core: &Arc<NodeCore>, launches: &mut Launches) {
+        let services = self.services.iter();
+        let own = services.filter(|service| core.shard == 0 || service.process.is_some());
+        launches
+            .services
+            .extend(own.flat_map(|service| (service.tasks)(core)));
     }
 }
 
@@ -224,7 +236,7 @@ fn check_plan(plan: &Plan, nodes: &[NodeSpec], settings: &Settings) -> Result<()
 
     // Such an address works while all nodes share a machine, so released clusters may rely on it.
     let is_wildcard = |address: SocketAddr| address.ip().is_unspecified() && address.port() != 0;
-    for NodeSpec { name, address, .. } in nodes {
+    for NodeSpec { name, address, .. } in nodes.iter().flat_map(NodeSpec::endpoints) {
         if address.socket_addr().is_some_and(is_wildcard) {
             log_warning(&format!(
                 "no other machine can reach `{name}` at {address}: set `address` to the node's own name or IP address, \

@@ -28,7 +28,7 @@ pub(super) struct EmbeddedModel {
     pub(super) plan: Arc<Plan>,
     /// For each process, the position in the outer plan of the process with the same id.
     pub(super) partners: Vec<usize>,
-    definition: Arc<Definition>,
+    pub(super) definition: Arc<Definition>,
 }
 
 impl Definition {
@@ -72,7 +72,7 @@ impl NodeCore {
         self.outer.as_deref().map_or(self, Self::root)
     }
 
-    fn embedded(&self) -> Vec<Arc<Self>> {
+    pub(super) fn embedded(&self) -> Vec<Arc<Self>> {
         self.resources.lock().embedded.clone()
     }
 
@@ -111,6 +111,8 @@ impl NodeCore {
                 outer: Some(self.clone()),
                 shard: self.shard,
                 health: self.health.clone(),
+                #[cfg(feature = "replicas")]
+                replica: self.replica.clone(),
                 resources: channels.map(NodeResources::new).unwrap_or_default().into(),
             });
             core.create_embedded();

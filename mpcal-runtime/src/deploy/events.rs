@@ -23,6 +23,9 @@ pub struct EventSource<S, K, E> {
     core: Arc<NodeCore>,
     cell: Weak<EventCell<K, E>>,
     variables: Weak<VariableSet>,
+    /// The parameter, if this is the handle of a replica's front.
+    #[cfg(feature = "replicas")]
+    relayed: Option<super::replica::Endpoint>,
     snapshot: PhantomData<fn() -> S>,
 }
 
@@ -32,6 +35,8 @@ impl<S, K, E> Clone for EventSource<S, K, E> {
             core: self.core.clone(),
             cell: self.cell.clone(),
             variables: self.variables.clone(),
+            #[cfg(feature = "replicas")]
+            relayed: self.relayed.clone(),
             snapshot: PhantomData,
         }
     }
@@ -51,39 +56,69 @@ impl<S: Snapshot, K: Data, E: Data> EventSource<S, K, E> {
         key: K,
         read: impl FnOnce(&S) -> T,
     ) -> Result<(T, Subscription<E>)> {
-        let register = |variables: &VariableSet| {
-            let cell = self.cell.upgrade().ok_or_else(|| self.core.ended())?;
-            let (registration, buffer) = cell.register(&key);
-            let subscription = Subscription {
-                buffer,
-                state: Ok(Box::new(registration)),
-                stop: self.core.stop.clone(),
-                ended: variables.ended.clone(),
-            };
-            Ok((variables.read()?, subscription))
-        };
-
         tokio::task::coop::consume_budget().await;
-        let (snapshot, subscription) = self.core.read_durable(&self.variables, register).await?;
+        #[cfg(feature = "replicas")]
+        if let Some(endpoint) = &self.relayed {
+            let capacity = self
+                .cell
+                .upgrade()
+                .ok_or_else(|| self.core.ended())?
+                .capacity;
+            let (snapshot, subscription) = endpoint.subscribe::<S, K, E>(key, capacity).await?;
+            return Ok((read(&snapshot), subscription));
+        }
+
+        let subscribed = self
+            .core
+            .subscribe(&self.cell, &self.variables, &key, VariableSet::read);
+        let (snapshot, subscription) = subscribed.await?;
         Ok((read(&snapshot), subscription))
     }
 
     /// Returns the number of subscriptions that still get new events, for all keys. Steps that publish an event wait
-    /// while they are counted.
+    /// while they are counted. On a replicated node, only the leader has a count.
     #[must_use]
     pub fn subscriber_count(&self) -> usize {
+        #[cfg(feature = "replicas")]
+        if let Some(endpoint) = &self.relayed {
+            return endpoint.subscriber_count::<K, E>();
+        }
         let cell = self.cell.upgrade();
         cell.map_or(0, |cell| cell.subscriber_count())
     }
 }
 
+impl NodeCore {
+    /// Subscribes to the events of `cell` for `key`, at the moment at which `read` takes its snapshot of `variables`.
+    pub(super) async fn subscribe<K: Data, E: Data, T>(
+        &self,
+        cell: &Weak<EventCell<K, E>>,
+        variables: &Weak<VariableSet>,
+        key: &K,
+        read: fn(&VariableSet) -> Result<T>,
+    ) -> Result<(T, Subscription<E>)> {
+        let register = |variables: &VariableSet| {
+            let cell = cell.upgrade().ok_or_else(|| self.ended())?;
+            let (registration, buffer) = cell.register(key);
+            let subscription = Subscription {
+                buffer,
+                state: Ok(Box::new(registration)),
+                stop: self.stop.clone(),
+                ended: variables.ended.clone(),
+            };
+            Ok((read(variables)?, subscription))
+        };
+        self.read_durable(variables, register).await
+    }
+}
+
 /// The events for one key, in the order of their steps, without a gap or a repetition. Dropping it unsubscribes.
 pub struct Subscription<E> {
-    buffer: Arc<EventBuffer<E>>,
+    pub(super) buffer: Arc<EventBuffer<E>>,
     /// The guard of the subscriber's entry, or the reason why the subscription has ended.
-    state: Result<Box<dyn Any + Send + Sync>, SubscriptionEnd>,
-    stop: StopHandle,
-    ended: StopHandle,
+    pub(super) state: Result<Box<dyn Any + Send + Sync>, SubscriptionEnd>,
+    pub(super) stop: StopHandle,
+    pub(super) ended: StopHandle,
 }
 
 /// The reason why a [`Subscription`] yields no further event. Subscribe again to continue from a new snapshot.
@@ -94,7 +129,7 @@ pub enum SubscriptionEnd {
         "the subscriber has fallen behind: subscribe again, or raise the `capacity` of the events"
     )]
     Lagged,
-    /// The node has stopped, or its log has failed.
+    /// The node has stopped, its log has failed, or another replica has taken over.
     #[error("the node has stopped")]
     Stopped,
 }
@@ -138,13 +173,19 @@ impl<C: Any + Send + Sync, I: Data> Process<C, I> {
     #[doc(hidden)]
     pub fn event_source<S: Snapshot, K: Data, E: Data>(
         &self,
-        parameter: &str,
+        parameter: &'static str,
     ) -> Result<EventSource<S, K, E>> {
         let core = &self.node().core;
         let EventPublisher(cell) = self.handle::<EventPublisher<K, E>>(parameter)?;
+        let variables = match core.is_front() {
+            true => Weak::new(),
+            false => core.variable_set(self.position, Some(S::VARIABLES), Some(cell.core()))?,
+        };
         Ok(EventSource {
             core: core.clone(),
-            variables: core.variable_set(self.position, S::VARIABLES, Some(cell.core()))?,
+            variables,
+            #[cfg(feature = "replicas")]
+            relayed: super::replica::Endpoint::of(core, self.position, parameter),
             cell: Arc::downgrade(&cell),
             snapshot: PhantomData,
         })

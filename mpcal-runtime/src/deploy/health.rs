@@ -103,7 +103,7 @@ impl<C> NodeHandle<C> {
     /// Returns the node's current [problems](crate::health). They are at most a second old. A simulated node has none.
     #[must_use]
     pub fn problems(&self) -> Vec<Problem> {
-        self.core.health.problems()
+        self.core.problems()
     }
 
     /// Returns `true` if the node can take requests: it runs, its disk works, and its replicas have their quorums.
@@ -116,10 +116,28 @@ impl<C> NodeHandle<C> {
 }
 
 impl NodeCore {
+    /// Returns the problems of the node, or those of a replica and of its current run.
+    pub(super) fn problems(&self) -> Vec<Problem> {
+        #[cfg(feature = "replicas")]
+        if let Some(run) = self
+            .replica
+            .as_ref()
+            .and_then(|replica| replica.current_core())
+        {
+            return [self.health.problems(), run.health.problems()].concat();
+        }
+        self.health.problems()
+    }
+
     /// Returns the reason why the node cannot take requests, if there is one.
     pub(super) fn readiness(&self) -> Result<(), String> {
         if self.stop.is_stopped() {
             return Err(STOPPING.to_owned());
+        }
+
+        #[cfg(feature = "replicas")]
+        if let Some(replica) = &self.replica {
+            return replica.readiness();
         }
 
         let problems = self.health.problems.lock();
@@ -145,6 +163,11 @@ impl NodeCore {
 
     /// Returns the state of all mailboxes on the node's port, and its log. Returns `None` while it recovers that log.
     pub(super) fn links_and_log(&self, listing: Listing) -> Option<(Vec<LinkStatus>, Option<Wal>)> {
+        // The links of a replica's front are Raft's, whose state the replica describes in its own terms.
+        if self.is_front() {
+            return None;
+        }
+
         let resources = if self.health.has_started() {
             self.resources.lock()
         } else {
@@ -159,7 +182,11 @@ impl NodeCore {
 
     fn inspect(&self, listening: SocketAddr) -> Vec<Problem> {
         let (links, wal) = self.links_and_log(Listing::Busy).unwrap_or_default();
-        let mut problems = self.cluster.settings.mailboxes.problems(listening);
+        let mut problems = Vec::new();
+        // The front of a replica reports the problems of its credentials.
+        if !wal.as_ref().is_some_and(Wal::is_replicated) {
+            problems = self.cluster.settings.mailboxes.problems(listening);
+        }
         problems.extend(wal.iter().flat_map(Wal::problems));
         for inspect in self.health.inspectors.lock().iter() {
             problems.extend(inspect());

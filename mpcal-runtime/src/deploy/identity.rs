@@ -43,7 +43,7 @@ use self::protocol::{CHANNEL, Refusal};
 pub(super) use self::record::NodeRecord;
 use self::table::{Records, Table};
 use self::verdict::describe_loss;
-pub(super) use self::volumes::{check_owner, has_log};
+pub(super) use self::volumes::{check_owner, check_unreplicated, has_log, replica_directories};
 use super::cluster::NodeSpec;
 use super::error::{Error, Result};
 use super::membership::Disks;
@@ -322,7 +322,10 @@ async fn consult_peers(core: &NodeCore, gatekeeper: &Arc<Gatekeeper>, table: &Ta
 /// Fails if another process answers as this node at its address, as the original of a cloned machine does.
 async fn check_unique(core: &NodeCore, gatekeeper: &Gatekeeper) -> Result<()> {
     let NodeSpec { name, address, .. } = core.spec();
-    if address.socket_addr().is_some() && address.socket_addr() == core.spec().listen_address() {
+    let is_bound =
+        address.socket_addr().is_some() && address.socket_addr() == core.spec().listen_address();
+    // Raft refuses a copy of a replica.
+    if is_bound || address.is_replicated() {
         return Ok(());
     }
 

@@ -58,7 +58,7 @@ async fn answer(mut control: Control, node: Weak<NodeCore>) -> io::Result<()> {
 
     let disclosure = core.allowed_disclosure(wants_variables);
     let report = core.report(disclosure.unwrap_or(Disclosure::Nothing));
-    let mut trials = Trials::new(&core);
+    let mut trials = Trials::new(core.running_core().as_ref().unwrap_or(&core));
     drop(core);
 
     let (mut report, _) = join(report, host::timeout(TRIAL_TIME, trials.finish())).await;

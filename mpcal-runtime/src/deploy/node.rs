@@ -62,6 +62,9 @@ pub(super) struct NodeCore {
     pub(super) shard: usize,
     /// The health of the whole node, which all its cores share.
     pub(super) health: Arc<Health>,
+    /// The replica whose *front* this is. A front has the services and their handles, and each run has a core of its own.
+    #[cfg(feature = "replicas")]
+    pub(super) replica: Option<Arc<super::replica::Replica>>,
     pub(super) resources: Mutex<NodeResources>,
 }
 
@@ -70,6 +73,8 @@ pub(super) struct NodeCore {
 pub(super) struct NodeResources {
     pub(super) channels: Option<Channels>,
     pub(super) wal: Option<Wal>,
+    /// The log of a run of a replicated node, from before it becomes `wal`.
+    pub(super) replicated_log: Option<Wal>,
     /// The node's record of its constants and processes. Only the outermost model of shard 0 uses it.
     record: Arc<NodeRecord>,
     /// `true` while the log, open or not, is [paused](Wal::set_paused).
@@ -141,6 +146,37 @@ impl NodeCore {
         &self.cluster.nodes[self.index]
     }
 
+    /// Returns `true` if this is the front of a replica.
+    pub(super) fn is_front(&self) -> bool {
+        cfg_select! {
+            feature = "replicas" => self.replica.is_some(),
+            _ => false,
+        }
+    }
+
+    /// Returns the name by which this node or replica was started.
+    pub(super) fn title(&self) -> &str {
+        #[cfg(feature = "replicas")]
+        if let Some(replica) = &self.replica {
+            return &replica.name;
+        }
+        &self.spec().name
+    }
+
+    /// Returns the core in which the processes run: this one, or that of a replica's current run.
+    pub(super) fn running_core(self: &Arc<Self>) -> Option<Arc<Self>> {
+        #[cfg(feature = "replicas")]
+        if let Some(replica) = &self.replica {
+            return replica.counterpart(self);
+        }
+        Some(self.clone())
+    }
+
+    /// Returns the log whose tickets the node's output needs, or `None` unless this is a run of a replicated node.
+    pub(super) fn fence(&self) -> Option<Wal> {
+        self.root().resources.lock().replicated_log.clone()
+    }
+
     pub(super) fn is_local(&self, process: usize) -> bool {
         self.placement[process] == Some(self.index)
     }
@@ -153,7 +189,7 @@ impl NodeCore {
     }
 
     pub(super) fn ended(&self) -> Error {
-        Error::new(format!("the node `{}` has ended", self.spec().name))
+        Error::new(format!("the node `{}` has ended", self.title()))
     }
 
     pub(super) fn log_path(&self) -> PathBuf {
@@ -169,6 +205,25 @@ impl NodeCore {
             return Ok(wal.clone());
         }
         resources.channels.as_ref().ok_or_else(|| self.ended())?;
+        let wal = match resources.replicated_log.clone() {
+            Some(wal) => wal,
+            None => self.open_log_file()?,
+        };
+        wal.declare_opaque_sets(self.plan.opaque_sets.clone());
+        wal.set_paused(resources.is_log_paused);
+        resources.record.attach(&wal, !self.health.has_started())?;
+        Ok(resources.wal.insert(wal).clone())
+    }
+
+    fn open_log_file(&self) -> Result<Wal> {
+        if self.is_front() {
+            return Err(Error::new(format!(
+                "the services of the replicated node `{}` have no log, because they also run on followers: keep the state in \
+                 the model",
+                self.spec().name
+            )));
+        }
+
         let path = self.log_path();
         let opened = host::disk().create_directory(self.data());
         self.check_foreign_logs()?;
@@ -178,10 +233,7 @@ impl NodeCore {
         let opened = opened.and_then(|()| Wal::open(&path, &self.cluster.settings.log));
         let wal = opened.map_err(|error| Error::of_log(error, &path))?;
         tracing::info!(path = %path.display(), "opened the write-ahead log");
-        wal.declare_opaque_sets(self.plan.opaque_sets.clone());
-        wal.set_paused(resources.is_log_paused);
-        resources.record.attach(&wal, !self.health.has_started())?;
-        Ok(resources.wal.insert(wal).clone())
+        Ok(wal)
     }
 
     pub(super) fn opened_wal(&self) -> Option<Wal> {
@@ -195,7 +247,7 @@ impl NodeCore {
     /// Opens the log if it exists, even if no resource will.
     pub(super) fn open_existing_log(&self) -> Result<()> {
         // A node without durable state may have no access to the data directory.
-        if host::disk().exists(&self.log_path()).unwrap_or(false) {
+        if self.fence().is_some() || host::disk().exists(&self.log_path()).unwrap_or(false) {
             self.wal()?;
         }
         Ok(())
@@ -431,6 +483,13 @@ impl NodeCore {
         if self.resources.lock().channels.is_none() {
             return self.ended();
         }
+        if self.is_front() && type_name.contains("Variable<") {
+            return Error::new(format!(
+                "`{parameter}` of `{}` has no `Variable` on a replicated node, because only the leader has its value: use \
+                 `query`",
+                self.plan.describe(process),
+            ));
+        }
         Error::new(format!(
             "`{parameter}` of `{}` has no handle of the type `{type_name}`: a `bind_` method must `provide` one, and the \
              queues of a client exist only after its `unpair_` method",
@@ -487,10 +546,18 @@ impl<C: Any + Send + Sync> NodeHandle<C> {
         }
     }
 
-    /// Returns the node's name.
+    /// Returns the node's name, or that of this replica, such as `store.2`.
     #[must_use]
     pub fn name(&self) -> &str {
-        &self.core.spec().name
+        self.core.title()
+    }
+
+    /// Returns `true` if the node's processes run here, as they always do unless it is replicated.
+    ///
+    /// A deposed leader learns of its successor late, so do not use this for mutual exclusion.
+    #[must_use]
+    pub fn is_leader(&self) -> bool {
+        self.core.running_core().is_some()
     }
 
     /// Returns the address at which peers reach the node.
@@ -509,7 +576,8 @@ impl<C: Any + Send + Sync> NodeHandle<C> {
     /// node with a fixed process are left out.
     #[must_use]
     pub fn members(&self) -> Vec<Value> {
-        let directory = self.core.resources.lock().directory.clone();
+        let core = self.core.running_core();
+        let directory = core.and_then(|core| core.resources.lock().directory.clone());
         directory.map_or_else(Vec::new, |directory| directory.ids())
     }
 

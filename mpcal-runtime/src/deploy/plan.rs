@@ -19,6 +19,9 @@ use super::selection::Selection;
 use crate::value::Value;
 use crate::value::opaque::renaming::SetDescription;
 
+/// The most replicas of a node.
+const MAX_REPLICAS: usize = 9;
+
 /// The result of a survey. A process is identified by its position in `processes`.
 #[derive(Default)]
 pub(super) struct Plan {
@@ -59,6 +62,10 @@ pub(super) struct Plan {
     pub(super) durable: BTreeSet<String>,
     /// The patterns that the program replaces, each with its replacement.
     pub(super) stored_names: BTreeMap<String, String>,
+    /// The parameters whose resources come from the program or from a library, each with its process.
+    pub(super) custom: Vec<(usize, &'static str)>,
+    /// `true` if the model says that no node restarts, with `@crashes: 0`.
+    pub(super) never_restarts: bool,
     /// The process declarations that read `Requests`.
     pub(super) fronts: BTreeSet<&'static str>,
     /// The variables of the standard leases.
@@ -203,6 +210,10 @@ impl Plan {
         self.stateful
             .extend(stateful.map(|process| model.partners[*process]));
         self.has_node_code |= model.plan.has_node_code;
+        self.never_restarts |= model.plan.never_restarts;
+        let custom = model.plan.custom.iter();
+        self.custom
+            .extend(custom.map(|(process, parameter)| (model.partners[*process], *parameter)));
         self.leases.extend(&model.plan.leases);
         self.missing.extend(model.plan.missing.iter().cloned());
         self.embedded.push(model);
@@ -417,10 +428,60 @@ impl Plan {
                 message,
             });
         }
-        Ok(sites
-            .into_iter()
-            .map(|site| site.map(|(node, _)| node))
-            .collect())
+
+        let placement = Vec::from_iter(sites.into_iter().map(|site| site.map(|(node, _)| node)));
+        for (node, spec) in nodes
+            .iter()
+            .enumerate()
+            .filter(|(_, spec)| spec.address.is_replicated())
+        {
+            if let Some(reason) = self.obstacle_to_replicas(node, spec, &placement) {
+                return Err(Fault {
+                    site: Site::Address { node },
+                    message: format!(
+                        "the node `{}` cannot be replicated, because {reason}",
+                        spec.name
+                    ),
+                });
+            }
+        }
+        Ok(placement)
+    }
+
+    /// Returns the reason why a failover of the node at position `node` would not be the crash that the checker explores.
+    fn obstacle_to_replicas(
+        &self,
+        node: usize,
+        spec: &NodeSpec,
+        placement: &Placement,
+    ) -> Option<String> {
+        let count = spec.address.replicas().len();
+        if !(3..=MAX_REPLICAS).contains(&count) {
+            return Some(format!(
+                "it needs 3 to {MAX_REPLICAS} replicas, and has {count}"
+            ));
+        }
+        if self.never_restarts {
+            return Some(
+                "the model has `@crashes: 0`, and each failover is a crash: check it with crashes"
+                    .to_owned(),
+            );
+        }
+        if self.member_nodes(placement).contains(&node) {
+            return Some(
+                "it runs only members of an open set, which others replace by joining".to_owned(),
+            );
+        }
+
+        let (process, parameter) = self
+            .custom
+            .iter()
+            .find(|(process, _)| placement[*process] == Some(node))?;
+        Some(format!(
+            "`{parameter}` of `{}` has a resource from a `bind_` method or a library, whose state and output no other \
+             replica can take over: use a standard mapping macro, or move that process to another node",
+            self.describe(*process)
+        ))
     }
 
     fn check_resources(&self, settings: &Settings) -> Result<(), Fault> {
@@ -485,7 +546,14 @@ impl Plan {
 fn check_nodes(nodes: &[NodeSpec]) -> Result<(), Fault> {
     let mut names = BTreeSet::new();
     let mut addresses = BTreeMap::new();
-    for (node, NodeSpec { name, address, .. }) in nodes.iter().enumerate() {
+    let endpoints = nodes.iter().enumerate().flat_map(|(node, spec)| {
+        let whole = spec.address.is_replicated().then(|| spec.clone());
+        whole
+            .into_iter()
+            .chain(spec.endpoints())
+            .map(move |endpoint| (node, endpoint))
+    });
+    for (node, NodeSpec { name, address, .. }) in endpoints {
         let is_valid = name
             .chars()
             .all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
@@ -498,14 +566,14 @@ fn check_nodes(nodes: &[NodeSpec]) -> Result<(), Fault> {
                 message,
             });
         }
-        if !names.insert(name) {
+        if !names.insert(name.clone()) {
             return Err(Fault {
                 site: Site::Name { node },
                 message: format!("there are two nodes named `{name}`"),
             });
         }
         if let Some(other) = addresses
-            .insert(address.to_string(), name)
+            .insert(address.to_string(), name.clone())
             .filter(|_| address.port() != 0)
         {
             let message =

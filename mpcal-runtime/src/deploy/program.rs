@@ -120,7 +120,10 @@ impl Definition {
         let mut cluster = self.load(&restore.cluster)?;
         if let Some(data) = restore.data {
             cluster.settings.data = data;
-            cluster.nodes.iter_mut().for_each(|node| node.data = None);
+            for node in &mut cluster.nodes {
+                node.data = None;
+                node.replicas.clear();
+            }
         }
 
         let backup = Backup::open(restore.directory).await?;

@@ -18,7 +18,7 @@ use crate::txn::cell::CellHeader;
 use crate::txn::retention::RetainedVersions;
 use crate::txn::snapshot::{CellGroup, SharedSnapshot, SnapshotCache};
 use crate::value::Data;
-use crate::wal::FlushWatch;
+use crate::wal::{FlushWatch, Wal};
 
 /// The longest time for which the first request for a [`Variable`] blocks.
 const FIRST_FLUSH_LIMIT: Duration = Duration::from_secs(10);
@@ -53,22 +53,26 @@ macro_rules! __snapshot {
 pub(super) struct ExposedVariables {
     /// The variables, by the position of their process in the plan and by name.
     by_name: BTreeMap<(usize, &'static str), ExposedVariable>,
-    /// The sets that are in use, by their process and by the cell of the events that they are read with. Handles have
-    /// only weak references, because a set keeps the log open.
-    sets: BTreeMap<(usize, Option<u64>), Arc<VariableSet>>,
+    /// The sets that are in use, by their process, by whether they are those of a [`Snapshot`], and by the cell of the events
+    /// that they are read with. Handles have only weak references, because a set keeps the log open.
+    sets: BTreeMap<(usize, bool, Option<u64>), Arc<VariableSet>>,
 }
 
 #[derive(Clone)]
-struct ExposedVariable {
-    name: &'static str,
+pub(super) struct ExposedVariable {
+    pub(super) name: &'static str,
     versions: Arc<RetainedVersions>,
     /// The [`Variable`].
-    handle: Arc<dyn Any + Send + Sync>,
+    pub(super) handle: Arc<dyn Any + Send + Sync>,
+    #[cfg(feature = "replicas")]
+    pub(super) codec: super::replica::VariableCodec,
 }
 
 /// The variables of one [`Snapshot`].
 pub(super) struct VariableSet {
-    variables: Box<[ExposedVariable]>,
+    pub(super) variables: Box<[ExposedVariable]>,
+    /// The log of a replicated node, whose epoch each snapshot must confirm.
+    fence: Option<Wal>,
     cells: CellGroup,
     cache: Arc<SnapshotCache>,
     /// The signal that the node has ended, and so has dropped this set.
@@ -101,7 +105,7 @@ impl QuerySource {
     #[inline]
     fn cached<S: Snapshot>(&self) -> Option<Arc<S>> {
         let snapshot = self.cache.get().or_else(|| {
-            let set = self.set.upgrade()?;
+            let set = self.set.upgrade().filter(|set| set.fence.is_none())?;
             let read = || Some(Arc::new(set.read::<S>().ok()?) as SharedSnapshot);
             set.cells.fill(&self.cache, &read)
         });
@@ -112,21 +116,31 @@ impl QuerySource {
 impl VariableSet {
     #[inline]
     pub(super) fn read<S: Snapshot>(&self) -> Result<S> {
-        S::read(VariableReader(self.variables.iter()))
+        S::read(VariableReader(VariableSource::Local(self.variables.iter())))
     }
 }
 
 /// A cursor over the variables of a [`Snapshot`].
-pub struct VariableReader<'s>(std::slice::Iter<'s, ExposedVariable>);
+pub struct VariableReader<'s>(pub(super) VariableSource<'s>);
+
+pub(super) enum VariableSource<'s> {
+    Local(std::slice::Iter<'s, ExposedVariable>),
+    /// The leader's answer to a follower.
+    #[cfg(feature = "replicas")]
+    Leader(&'s mut super::replica::Update),
+}
 
 impl VariableReader<'_> {
     /// Returns the last committed value of the next variable.
     #[inline]
     pub fn read_next<T: Data>(&mut self) -> Result<T> {
-        let variable = self
-            .0
-            .next()
-            .expect("a snapshot has a variable for each field");
+        let variable = match &mut self.0 {
+            VariableSource::Local(variables) => variables
+                .next()
+                .expect("a snapshot has a variable for each field"),
+            #[cfg(feature = "replicas")]
+            VariableSource::Leader(update) => return update.read_next(),
+        };
         match variable.handle.downcast_ref::<Variable<T>>() {
             Some(handle) => Ok(handle.last_committed()),
             None => Err(missing_entry(variable.name, type_name::<T>())),
@@ -159,29 +173,24 @@ impl NodeCore {
         variable: Variable<T>,
     ) {
         self.provide(process, name, variable.clone());
-        let versions = variable.versions().clone();
-        self.insert_exposed(process, name, versions, Arc::new(variable));
-    }
-
-    fn insert_exposed(
-        &self,
-        process: usize,
-        name: &'static str,
-        versions: Arc<RetainedVersions>,
-        handle: Arc<dyn Any + Send + Sync>,
-    ) {
-        // A simulated node shares its thread with the program, which therefore cannot block until a flush.
-        if !host::is_os() {
-            versions.start();
-        }
-
         let variable = ExposedVariable {
             name,
-            versions,
-            handle,
+            versions: variable.versions().clone(),
+            handle: Arc::new(variable),
+            #[cfg(feature = "replicas")]
+            codec: super::replica::VariableCodec::of::<T>(),
         };
+        self.insert_exposed(process, variable);
+    }
+
+    fn insert_exposed(&self, process: usize, variable: ExposedVariable) {
+        // A simulated node shares its thread with the program, which therefore cannot block until a flush.
+        if !host::is_os() {
+            variable.versions.start();
+        }
+
         let exposed = &mut self.resources.lock().exposed;
-        exposed.by_name.insert((process, name), variable);
+        exposed.by_name.insert((process, variable.name), variable);
     }
 
     /// Ensures that the variable `name`, if there is one, has a durable version from now on.
@@ -223,17 +232,18 @@ impl NodeCore {
         writes
     }
 
-    /// Returns the set of the variables `names` of `process`. A snapshot of it is also consistent with `events`.
+    /// Returns the set of the variables `names` of `process`, or of all its variables. A snapshot of it is also consistent with `events`.
     pub(super) fn variable_set(
         &self,
         process: usize,
-        names: &[&'static str],
+        names: Option<&[&'static str]>,
         events: Option<&Arc<CellHeader>>,
     ) -> Result<Weak<VariableSet>> {
+        let fence = self.fence();
         let mut resources = self.resources.lock();
         resources.channels.as_ref().ok_or_else(|| self.ended())?;
         let ExposedVariables { by_name, sets } = &mut resources.exposed;
-        let key = (process, events.map(|header| header.id));
+        let key = (process, names.is_some(), events.map(|header| header.id));
         if let Some(set) = sets.get(&key) {
             return Ok(Arc::downgrade(set));
         }
@@ -247,11 +257,18 @@ impl NodeCore {
                 ))
             })
         };
-        let variables: Box<[_]> = names.iter().map(find).collect::<Result<_>>()?;
+        let variables: Box<[_]> = match names {
+            Some(names) => names.iter().map(find).collect::<Result<_>>()?,
+            None => by_name
+                .range((process, "")..(process + 1, ""))
+                .map(|(_, it)| it.clone())
+                .collect(),
+        };
         let headers = variables.iter().map(|variable| &variable.versions.header);
         let set = Arc::new(VariableSet {
             cells: CellGroup::new(headers.chain(events).cloned().collect()),
             variables,
+            fence,
             cache: Arc::default(),
             ended: StopHandle::default(),
         });
@@ -276,6 +293,9 @@ impl NodeCore {
             attempt = attempt.saturating_add(1);
             tokio::task::yield_now().await;
         };
+        if let Some(wal) = &set.fence {
+            watch.add_ticket(wal);
+        }
         if watch.is_flushed() {
             return Ok(values);
         }
@@ -298,10 +318,15 @@ impl<C: Any + Send + Sync, I: Data> Process<C, I> {
     #[inline]
     pub async fn run_query<S: Snapshot, T>(&self, read: impl FnOnce(&S) -> T) -> Result<T> {
         let core = &self.node().core;
+        #[cfg(feature = "replicas")]
+        if let Some(endpoint) = super::replica::Endpoint::of_process(core, self.position) {
+            return Ok(read(&*endpoint.query::<S>().await?));
+        }
+
         let source = match self.variables.get() {
             Some(source) => source,
             None => {
-                let set = core.variable_set(self.position, S::VARIABLES, None)?;
+                let set = core.variable_set(self.position, Some(S::VARIABLES), None)?;
                 self.variables.get_or_init(|| QuerySource::new(set))
             }
         };

@@ -38,6 +38,20 @@ pub struct NodeReport {
     pub(super) peers: Vec<PeerReport>,
     pub(super) queues: Vec<QueueReport>,
     pub(super) drops: Vec<DropReport>,
+    /// The replica that has answered, if the node is replicated.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) replica: Option<ReplicaReport>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct ReplicaReport {
+    pub(super) name: String,
+    pub(super) address: String,
+    pub(super) is_leader: bool,
+    /// The number of times that a replica has taken over.
+    pub(super) epoch: u64,
+    /// The hash of the program's model, constants and types.
+    pub(super) version: String,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -142,6 +156,11 @@ impl NodeCore {
         let mut root = self.clone();
         while let Some(outer) = root.outer.clone() {
             root = outer;
+        }
+
+        #[cfg(feature = "replicas")]
+        if let Some(replica) = root.replica.clone() {
+            return Box::pin(replica.report(root, disclosure));
         }
 
         Box::pin(async move {
@@ -257,6 +276,14 @@ impl QueueReport {
 }
 
 impl NodeReport {
+    /// Returns the name and the address of the node or replica that has answered.
+    pub(super) fn author(&self) -> (&str, &str) {
+        let replica = self.replica.as_ref();
+        replica.map_or((&self.node, &self.address), |replica| {
+            (&replica.name, &replica.address)
+        })
+    }
+
     /// Returns the number of the node's shards, or `None` while it starts.
     #[cfg(feature = "deploy")]
     pub(super) fn shard_count(&self) -> Option<usize> {

@@ -22,7 +22,7 @@ pub(super) use self::group::Group;
 pub use self::handles::{RunningCluster, RunningNode};
 use self::signal::Relay;
 use super::cluster::{NodeSpec, Settings, position};
-use super::error::{Error, Result};
+use super::error::{BoxError, Error, Result};
 use super::identity::late_log_failure;
 use super::node::{NodeCore, addresses};
 use crate::exec::driver::Counters;
@@ -44,7 +44,10 @@ pub(super) struct Tasks {
     pub(super) core: Arc<NodeCore>,
     pub(super) node: Node,
     pub(super) services: JoinSet<Result<()>>,
-    pub(super) monitor: Monitor,
+    /// The server of heartbeats, which the front of a replica lacks.
+    pub(super) monitor: Option<Monitor>,
+    /// The task of a replica, which takes the place of the archetypes. It ends soon after the node is stopped.
+    pub(super) replica: JoinSet<Result<Counters>>,
     /// `true` once the archetypes have been spawned.
     pub(super) has_started: bool,
     /// `true` if a signal has stopped the archetypes.
@@ -69,6 +72,15 @@ async fn join_services(services: &mut JoinSet<Result<()>>) -> Result<()> {
         ended.unwrap_or_else(|panic| Err(Error::new(format!("a service failed: {panic}"))))?;
     }
     Ok(())
+}
+
+/// Waits for the task of a replica, unless there is none or its result was already returned.
+async fn join_replica(replica: &mut JoinSet<Result<Counters>>) -> Result<Counters> {
+    let ended = replica
+        .join_next()
+        .await
+        .unwrap_or_else(|| Ok(Ok(Counters::default())));
+    ended.unwrap_or_else(|panic| Err(Error::new(format!("the replica failed: {panic}"))))
 }
 
 /// Waits until the node's durable messages are delivered, or none of them has been for the time `peer_wait`.
@@ -117,6 +129,26 @@ async fn finish_work(core: &NodeCore) {
 
 // The futures are boxed so that they are compiled here, and not in the crate of each model.
 impl Tasks {
+    pub(super) fn new(core: Arc<NodeCore>, node: Node) -> Self {
+        Self {
+            core,
+            node,
+            services: JoinSet::new(),
+            monitor: None,
+            replica: JoinSet::new(),
+            has_started: false,
+            is_interrupted: false,
+        }
+    }
+
+    /// Spawns the services of the program and of its library resources.
+    pub(super) fn spawn_services(&mut self, services: Vec<Boxed<Result<(), BoxError>>>) {
+        for task in services {
+            let task = async move { task.await.map_err(|error| Error::of_user(&error)) };
+            self.spawn_service(Box::pin(task));
+        }
+    }
+
     pub(super) fn spawn_service(&mut self, service: Boxed<Result<()>>) {
         self.services.spawn(host::task(service.in_current_span()));
     }
@@ -127,9 +159,14 @@ impl Tasks {
                 core,
                 node,
                 services,
+                replica,
                 ..
             } = self;
             let archetypes = async {
+                if core.is_front() {
+                    return join_replica(replica).await;
+                }
+
                 // After this call, a `Variable` must show the last write. If the log fails, closing it reports that.
                 node.wait().await;
                 for writes in core.retained_writes() {
@@ -192,10 +229,11 @@ impl Tasks {
 
         let watches = core.watches();
         let has_detectors = watches.is_some();
-        let announced = self.monitor.finish(
-            watches.unwrap_or_default(),
-            core.cluster.settings.failure_detector.interval,
-        );
+        let Some(monitor) = &self.monitor else {
+            return Box::pin(ready(()));
+        };
+        let interval = core.cluster.settings.failure_detector.interval;
+        let announced = monitor.finish(watches.unwrap_or_default(), interval);
         Box::pin(async move {
             if !has_detectors || core.stop.is_stopped() {
                 return;
@@ -309,6 +347,7 @@ impl Tasks {
 
             let closed = self.node.run_until(ready(())).await;
             self.core.stop.stop();
+            let resigned = join_replica(&mut self.replica).await;
             let served = host::timeout(SERVICE_GRACE, join_services(&mut self.services)).await;
             self.services.shutdown().await;
 
@@ -320,6 +359,7 @@ impl Tasks {
 
             let mut counters = outcome?;
             counters += closed?;
+            counters += resigned?;
             released?;
             served.unwrap_or(Ok(())).map(|()| counters)
         })
@@ -376,8 +416,22 @@ impl NodeCore {
                 "the processes of `{name}` change only when it restarts"
             )));
         }
+        let is_replicated = this_node.is_some_and(|node| nodes[node].address.is_replicated());
+        if is_replicated != self.spec().address.is_replicated() {
+            return Err(Error::new(format!(
+                "`{name}` gains or loses its replicas only while it is stopped"
+            )));
+        }
         self.update_addresses(&addresses(nodes, &placement));
         *self.health.nodes.lock() = nodes.to_vec();
+        #[cfg(feature = "replicas")]
+        if let Some(run) = self
+            .replica
+            .as_ref()
+            .and_then(|replica| replica.current_core())
+        {
+            run.update_peers(nodes, settings)?;
+        }
 
         let fixed = self.plan.fixed_nodes(nodes, &placement);
         let resources = self.resources.lock();

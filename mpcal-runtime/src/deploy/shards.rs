@@ -32,15 +32,18 @@ impl NodeCore {
         let Some(port) = port.filter(|_| count > 1) else {
             return Ok(());
         };
-        if self.cluster.step_logs.is_some() || StepLog::from_env().is_some() {
+        let is_recorded = self.cluster.step_logs.is_some() || StepLog::from_env().is_some();
+        if is_recorded && !self.is_front() {
             log_warning(&format!(
                 "the step log of `{}` records only shard 0 of {count}: set `shards = 1` to validate a whole run",
                 self.spec().name
             ));
         }
 
-        let tunnels = Tunnels::new(&port, count, self.known_nodes(), &settings.mailboxes);
-        self.resources.lock().tunnels = Some(tunnels);
+        if !self.is_front() {
+            let tunnels = Tunnels::new(&port, count, self.known_nodes(), &settings.mailboxes);
+            self.resources.lock().tunnels = Some(tunnels);
+        }
 
         for shard in 1..count {
             let mut cluster = self.cluster.clone();
@@ -56,6 +59,8 @@ impl NodeCore {
                 outer: Some(self.clone()),
                 shard,
                 health: self.health.clone(),
+                #[cfg(feature = "replicas")]
+                replica: self.replica.clone(),
                 resources: resources.into(),
                 ..**self
             });

@@ -6,10 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, try_join_all};
-use tokio::task::JoinSet;
 use tracing::Instrument;
 
-use super::cluster::{AnyCluster, NodeSpec};
+use super::cluster::{AnyCluster, NodeSpec, Seat};
 use super::definition::Definition;
 use super::error::{Error, Result};
 use super::health::Health;
@@ -26,16 +25,16 @@ use crate::resource::MailboxConfig;
 use crate::wal::Wal;
 
 /// The inputs that the nodes of one start have in common.
-struct Startup<'a> {
-    definition: &'a Definition,
-    plan: Arc<Plan>,
-    identity: Identity,
-    console: Option<&'a Console>,
+pub(super) struct Startup<'a> {
+    pub(super) definition: &'a Definition,
+    pub(super) plan: Arc<Plan>,
+    pub(super) identity: Identity,
+    pub(super) console: Option<&'a Console>,
     /// The longest wait for the outcome of a step that is in doubt, or for the confirmation that the node is new.
-    recovery_limit: Option<Duration>,
+    pub(super) recovery_limit: Option<Duration>,
     /// `true` if all nodes start together without a log, so that none can remember another.
-    is_new_cluster: bool,
-    on_open: Observer,
+    pub(super) is_new_cluster: bool,
+    pub(super) on_open: Observer,
 }
 
 /// A function that receives a node before it recovers its log.
@@ -63,20 +62,24 @@ impl Definition {
         on_open: Observer,
     ) -> BoxFuture<'a, Result<Tasks>> {
         Box::pin(async move {
-            let index = cluster.position(name)?;
+            let seat = cluster.seat(name)?;
             let (plan, identity) = self.check(&cluster)?;
 
             // A member node announces its address, so it can have any port.
             let placement = plan.place(&cluster.nodes, &cluster.settings)?;
             let fixed = plan.fixed_nodes(&cluster.nodes, &placement);
-            if let Some(node) = fixed.iter().find(|node| node.address.port() == 0) {
+            if let Some(node) = fixed
+                .iter()
+                .flat_map(NodeSpec::endpoints)
+                .find(|node| node.address.port() == 0)
+            {
                 return Err(Error::new(format!(
                     "the node `{}` has port 0, which only `start_all` can replace",
                     node.name
                 )));
             }
 
-            let listener = listen(&mut cluster.nodes[index], &cluster.settings.mailboxes).await?;
+            let listener = take_seat(&mut cluster, seat).await?;
             let startup = Startup {
                 definition: self,
                 plan,
@@ -86,7 +89,7 @@ impl Definition {
                 is_new_cluster: false,
                 on_open,
             };
-            startup.start(&cluster, index, listener).await
+            startup.start(&cluster, seat, listener).await
         })
     }
 
@@ -99,15 +102,15 @@ impl Definition {
         Box::pin(async move {
             let (plan, identity) = self.check(&cluster)?;
             let mut listeners = Vec::new();
-            for (index, node) in cluster.nodes.iter_mut().enumerate() {
-                listeners.push((index, listen(node, &cluster.settings.mailboxes).await?));
+            for seat in Vec::from_iter(cluster.seats()) {
+                listeners.push((seat, take_seat(&mut cluster, seat).await?));
             }
 
             // Member nodes start last, because they wait for the fixed nodes to admit them.
             let members = plan.member_nodes(&plan.place(&cluster.nodes, &cluster.settings)?);
             let (last, first): (Vec<_>, Vec<_>) = listeners
                 .into_iter()
-                .partition(|(index, _)| members.contains(index));
+                .partition(|(seat, _)| members.contains(&seat.node));
 
             let startup = Startup {
                 definition: self,
@@ -115,14 +118,17 @@ impl Definition {
                 identity,
                 console,
                 recovery_limit: None,
-                is_new_cluster: !cluster.nodes.iter().any(|node| has_log(&cluster, node)),
+                is_new_cluster: !cluster.seats().any(|seat| has_data(&cluster, seat)),
                 on_open: Box::new(|_| ()),
             };
             let (startup, description) = (&startup, &cluster);
-            let start = |(index, listener): (usize, Listener)| async move {
-                let started = startup.start(description, index, listener).await;
+            let start = |(seat, listener): (Seat, Listener)| async move {
+                let started = startup.start(description, seat, listener).await;
                 started.map_err(|error| {
-                    error.about(format!("node `{}`", description.nodes[index].name))
+                    error.about(format!(
+                        "node `{}`",
+                        description.nodes[seat.node].endpoint(seat.replica).name
+                    ))
                 })
             };
 
@@ -153,66 +159,89 @@ impl Definition {
 }
 
 impl Startup<'_> {
-    /// Starts the node at `index` of `cluster`.
-    async fn start(&self, cluster: &AnyCluster, index: usize, listener: Listener) -> Result<Tasks> {
-        let span = tracing::info_span!("node", name = %cluster.nodes[index].name);
-        let (tasks, membership) = span.in_scope(|| self.open(cluster, index, listener))?;
+    /// Starts the node or the replica at `seat` of `cluster`.
+    async fn start(&self, cluster: &AnyCluster, seat: Seat, listener: Listener) -> Result<Tasks> {
+        let node = cluster.nodes[seat.node].endpoint(seat.replica);
+        let span = tracing::info_span!("node", name = %node.name);
+        let model = self.definition.model.name;
+        let hash = format!("{:#018x}", self.identity.model);
+        span.in_scope(|| tracing::info!(address = %node.address, model, %hash, "starting"));
+
+        if seat.replica.is_some() {
+            #[cfg(feature = "replicas")]
+            if let Some(replication) = &self.definition.replication {
+                return span.in_scope(|| self.start_replica(cluster, seat, listener, replication));
+            }
+            return Err(Error::new(format!(
+                "`{}` is a replica, which this program cannot run: add the crate `mpcal-raft` with its feature `replicas`, and \
+                 call `.replicate(mpcal_raft::replication())` on `deployment()`",
+                node.name
+            )));
+        }
+
+        identity::check_unreplicated(
+            node.data.as_ref().unwrap_or(&cluster.settings.data),
+            &node.name,
+        )?;
+        let listening = listener.local_addr()?;
+        let resources = NodeResources::new(Channels::new(listener));
+        let (tasks, membership) =
+            span.in_scope(|| self.open(cluster, seat.node, listening, resources))?;
         self.launch(tasks, membership).instrument(span).await
     }
 
-    /// Creates a node without resources. Only a model with an open set has a membership.
-    fn open(
+    /// Creates the core of the node at `index` of `cluster`, whose archetypes are to run in `node`.
+    pub(super) fn core(
         &self,
         cluster: &AnyCluster,
         index: usize,
-        listener: Listener,
+        node: &Node,
+        resources: NodeResources,
+    ) -> Result<NodeCore> {
+        Ok(NodeCore {
+            cluster: cluster.clone(),
+            index,
+            plan: self.plan.clone(),
+            placement: self.plan.place(&cluster.nodes, &cluster.settings)?,
+            model: self.definition.model.name,
+            identity: self.identity,
+            stop: node.stop_handle(),
+            outer: None,
+            shard: 0,
+            health: Health::new(&cluster.nodes),
+            #[cfg(feature = "replicas")]
+            replica: None,
+            resources: resources.into(),
+        })
+    }
+
+    /// Creates a node whose only `resources` are its port and any replicated log. Only a model with an open set has a
+    /// membership.
+    pub(super) fn open(
+        &self,
+        cluster: &AnyCluster,
+        index: usize,
+        listening: SocketAddr,
+        resources: NodeResources,
     ) -> Result<(Tasks, Option<Membership>)> {
-        let Self {
-            definition,
-            plan,
-            identity,
-            ..
-        } = self;
+        let plan = &self.plan;
         let mut constants = (!plan.open_sets.is_empty()).then(|| plan.constants.clone());
         if let Some(constants) = &mut constants {
             plan.choices.share(constants);
         }
 
-        let model = definition.model.name;
-        let name = &cluster.nodes[index].name;
-        let address = &cluster.nodes[index].address;
-        let hash = identity.model;
-        tracing::info!(%address, model, hash = %format_args!("{hash:#018x}"), "starting");
-
         let mut node = Node::new();
-        let listening = listener.local_addr()?;
-        let channels = Channels::new(listener);
+        let channels = resources
+            .channels
+            .clone()
+            .expect("a starting node has its port");
         if let Some(open) = &cluster.step_logs {
-            node.record(&open(name)?);
+            node.record(&open(&cluster.nodes[index].name)?);
         }
+        let core = Arc::new(self.core(cluster, index, &node, resources)?);
 
-        let core = Arc::new(NodeCore {
-            cluster: cluster.clone(),
-            index,
-            plan: plan.clone(),
-            placement: plan.place(&cluster.nodes, &cluster.settings)?,
-            model,
-            identity: *identity,
-            stop: node.stop_handle(),
-            outer: None,
-            shard: 0,
-            health: Health::new(&cluster.nodes),
-            resources: NodeResources::new(channels.clone()).into(),
-        });
-        let tasks = Tasks {
-            core: core.clone(),
-            node,
-            services: JoinSet::new(),
-            monitor: core.monitor(&channels),
-            has_started: false,
-            is_interrupted: false,
-        };
-
+        let mut tasks = Tasks::new(core.clone(), node);
+        tasks.monitor = Some(core.monitor(&channels));
         let membership = constants
             .map(|constants| Membership::attach(&core, constants, listening))
             .transpose()?;
@@ -229,11 +258,17 @@ impl Startup<'_> {
     }
 
     /// Opens the resources of a node, and then starts its archetypes and services.
-    async fn launch(&self, mut tasks: Tasks, membership: Option<Membership>) -> Result<Tasks> {
+    pub(super) async fn launch(
+        &self,
+        mut tasks: Tasks,
+        membership: Option<Membership>,
+    ) -> Result<Tasks> {
         let core = tasks.core.clone();
         let wire = |core: &_, launches: &mut _| self.definition.wire(core, launches, self.console);
 
-        Wal::wait_for_release(&core.log_path()).await;
+        if core.fence().is_none() {
+            Wal::wait_for_release(&core.log_path()).await;
+        }
 
         // A hook may restore or remove the log, which recovery opens.
         self.definition.run_hooks(&core)?;
@@ -288,19 +323,27 @@ impl Startup<'_> {
             tasks.node.watch(&wal);
         }
 
-        for task in launches.services {
-            let task = async move { task.await.map_err(|error| Error::of_user(&error)) };
-            tasks.spawn_service(Box::pin(task));
-        }
+        tasks.spawn_services(launches.services);
         core.health.mark_started();
         Ok(tasks)
     }
 }
 
-/// Returns `true` if the data directory of `node` has its log.
-fn has_log(cluster: &AnyCluster, node: &NodeSpec) -> bool {
+/// Returns `true` if the data directory of `seat` has a log or a replica of its node.
+fn has_data(cluster: &AnyCluster, seat: Seat) -> bool {
+    let node = cluster.nodes[seat.node].as_seen_by(seat.replica);
     let directory = node.data.as_ref().unwrap_or(&cluster.settings.data);
     identity::has_log(directory, &node.name)
+        || !identity::replica_directories(directory, &node.name).is_empty()
+}
+
+/// Binds the port of `seat`, and replaces a port of 0 in `cluster`.
+async fn take_seat(cluster: &mut AnyCluster, seat: Seat) -> Result<Listener> {
+    let node = &mut cluster.nodes[seat.node];
+    let mut endpoint = node.endpoint(seat.replica);
+    let listener = listen(&mut endpoint, &cluster.settings.mailboxes).await?;
+    node.set_address(seat.replica, endpoint.address);
+    Ok(listener)
 }
 
 /// Binds the port of `node`, and replaces a port of 0 in its address.

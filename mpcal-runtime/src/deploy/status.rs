@@ -56,7 +56,7 @@ pub(super) fn describe(activity: Activity) -> &'static str {
 }
 
 impl<C> NodeHandle<C> {
-    /// Returns the status of each process of the node, followed by those of embedded models.
+    /// Returns the status of each process of the node, followed by those of embedded models. A follower has none.
     ///
     /// Each process attempts its next step once more, and records its reads and guards. The processes answer
     /// independently, so the result is not a snapshot. The call takes at most a second.
@@ -64,7 +64,10 @@ impl<C> NodeHandle<C> {
     /// # Cancel safety
     /// This method is cancel safe.
     pub async fn status(&self) -> Vec<ProcessStatus> {
-        self.core.status().await
+        match self.core.running_core() {
+            Some(core) => core.status().await,
+            None => Vec::new(),
+        }
     }
 }
 

@@ -230,6 +230,8 @@ pub struct NodeWiring<'a> {
     bindings: &'a Bindings,
     /// The number of processes that were visited so far.
     count: usize,
+    /// The front of a replica, if this survey opens the resources that its services use.
+    pub(super) front: Option<Start<'a>>,
 }
 
 impl<'a> NodeWiring<'a> {
@@ -250,7 +252,40 @@ impl<'a> NodeWiring<'a> {
             mode,
             bindings,
             count: 0,
+            front: None,
         }
+    }
+
+    /// Declares that the model has `@crashes: 0`.
+    pub fn never_restarts(&mut self) {
+        if let Mode::Survey(plan) = &mut self.mode {
+            plan.never_restarts = true;
+        }
+    }
+
+    /// Adds the type `T` to the version of a replica. `describe` returns its schema or its outline.
+    #[cfg(feature = "replicas")]
+    fn note_type<T: 'static>(&self, describe: fn() -> super::replica::TypeDescription) {
+        if let Some(replica) = self
+            .front
+            .as_ref()
+            .and_then(|front| front.core.replica.as_ref())
+        {
+            replica.version.add(std::any::TypeId::of::<T>(), describe);
+        }
+    }
+
+    /// Adds the schema of `T` to the version of a replica.
+    #[cfg(feature = "replicas")]
+    fn note_schema<T: Data>(&self) {
+        self.note_type::<T>(|| T::schema().into());
+    }
+
+    /// Adds the Rust types of the opaque values in `T` to the version of a replica. They enter a model through requests and
+    /// the results of calls.
+    #[cfg(feature = "replicas")]
+    fn note_opaque_types<T: Data>(&self) {
+        self.note_type::<PhantomData<T>>(|| crate::wal::Outline::of_readable::<T>().into());
     }
 
     /// Declares that the ids of the process declaration `name` are the open set `constant`.
@@ -339,6 +374,7 @@ impl<'a> ProcessWiring<'_, 'a> {
             domain: Vec::new(),
             provider: Provider::Standard,
             is_written: false,
+            is_outward: false,
         }
     }
 
@@ -349,6 +385,8 @@ impl<'a> ProcessWiring<'_, 'a> {
 
     /// Runs an archetype whose label and local variables survive a crash.
     pub fn spawn_durable<A: Archetype>(mut self, archetype: A) -> Result<()> {
+        #[cfg(feature = "replicas")]
+        self.node.note_type::<A>(|| A::state_schema().into());
         if let Some((core, name)) = self.storage(format!("{}(_)", archetype.name()))? {
             self.drive(Stepper::durable(archetype, &core.wal_for(&name)?, &name)?);
         }
@@ -371,8 +409,9 @@ impl<'a> ProcessWiring<'_, 'a> {
         }
     }
 
-    fn drive<A: Archetype>(self, stepper: Stepper<A>) {
+    fn drive<A: Archetype>(self, mut stepper: Stepper<A>) {
         if let Mode::Start(start) = &mut self.node.mode {
+            stepper.section.fence = start.core.fence();
             let core = start.core.clone();
             let process = self.position;
             start.spawns.push(Box::new(move |node| {
@@ -415,6 +454,8 @@ struct Usage {
     /// The source of the default resource.
     provider: Provider,
     is_written: bool,
+    /// `true` if the resource has a handle for the program's services.
+    is_outward: bool,
 }
 
 impl Usage {
@@ -429,6 +470,8 @@ impl Usage {
     fn survey_custom(&self, plan: &mut Plan) {
         self.configurable(plan, ResourceSettings::ALL);
         self.survey_state(plan, true);
+        plan.custom
+            .push((self.target.process, self.target.parameter));
         let members = plan.members.entry(self.target.channel()).or_default();
         members.insert(self.target.process);
     }
@@ -454,6 +497,12 @@ impl Usage {
         survey: &dyn Fn(&Self, &mut Plan),
     ) -> Supplier<'n, 'a> {
         let binder = node.bindings.binders.get(self.target.binding);
+        let is_served =
+            |front: &&Start<'_>| self.is_outward && front.core.is_local(self.target.process);
+        if let Some(front) = node.front.as_ref().filter(is_served) {
+            return Supplier::Default(front);
+        }
+
         match (&mut node.mode, binder) {
             (Mode::Survey(plan), None) => {
                 self.alias(plan, self.provider);
@@ -676,6 +725,12 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         })
     }
 
+    /// Declares that the resource has a handle for the program's services.
+    fn outward(mut self) -> Self {
+        self.usage.is_outward = true;
+        self
+    }
+
     /// Returns the program's resource if it supplies one. Otherwise calls `survey` or `open`, depending on the mode.
     fn bind(
         self,
@@ -683,6 +738,8 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         open: impl FnOnce(&Usage, &Start<'_>) -> Result<Erased<I, R, W>>,
     ) -> Result<Erased<I, R, W>> {
         let Self { node, usage, .. } = self;
+        #[cfg(feature = "replicas")]
+        node.note_schema::<R>();
         let opened = match usage.supplier(node, &survey) {
             Supplier::Survey => Ok(Erased::wrap(Unopened::default())),
             Supplier::Default(start) => open(&usage, start),
@@ -723,6 +780,12 @@ macro_rules! __deployment {
             #[must_use]
             pub fn in_memory(self) -> Self {
                 Self(self.0.in_memory())
+            }
+
+            /// Lets the program run the nodes that have `replicas` in the cluster file. Pass `mpcal_raft::replication()`.
+            #[must_use]
+            pub fn replicate(self, replication: $crate::deploy::Replication) -> Self {
+                Self(self.0.replicate(replication))
             }
 
             /// Makes the log store the durable state `name` as `stored`, such as the name that an earlier version used.

@@ -132,6 +132,12 @@ impl<A: Archetype> Driver<A> {
         Self::of(Stepper::new(archetype))
     }
 
+    /// Creates a driver whose steps neither a simulator's observers nor a step log see.
+    #[doc(hidden)]
+    pub fn unobserved(archetype: A) -> Self {
+        Self::with_observation(Stepper::new(archetype), false)
+    }
+
     /// Creates a driver around an existing stepper.
     pub(crate) fn of(stepper: Stepper<A>) -> Self {
         Self::with_observation(stepper, true)

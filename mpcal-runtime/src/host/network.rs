@@ -4,6 +4,7 @@ mod address;
 mod channels;
 mod dialer;
 mod gate;
+mod leader;
 mod members;
 mod pending;
 mod warnings;
@@ -24,7 +25,7 @@ pub use self::address::{Address, AddressError};
 use self::channels::ChannelListener;
 pub use self::channels::Channels;
 pub(crate) use self::dialer::Dial;
-pub(crate) use self::gate::{Admission, Gate, PeerPosition};
+pub(crate) use self::gate::{Admission, Fence, Gate, PeerPosition};
 pub(crate) use self::members::Members;
 pub(crate) use self::pending::{HandshakeStage, PendingHandshakes};
 pub(crate) use self::warnings::Warnings;
@@ -127,6 +128,11 @@ impl Listener {
         }
     }
 
+    /// Returns the fence of the port, if this is the listener of a channel of a replicated node.
+    pub(crate) fn fence(&self) -> Option<Arc<dyn Fence>> {
+        self.port()?.fence()
+    }
+
     /// Reserves slots for `members` in the demultiplexer, if this is the listener of a channel.
     pub(crate) fn reserve_for(&self, members: &Arc<Members>) {
         if let ListenerKind::Channel(listener) = &self.0 {
@@ -142,7 +148,11 @@ impl From<TcpListener> for Listener {
 }
 
 /// A connection to another node: a TCP stream, or a custom host's equivalent.
-pub struct Stream(StreamKind);
+pub struct Stream {
+    kind: StreamKind,
+    /// The replica that has answered, if the connection is to a replicated node.
+    replica: Option<Box<Address>>,
+}
 
 enum StreamKind {
     Tcp(TcpStream),
@@ -151,6 +161,23 @@ enum StreamKind {
 }
 
 impl Stream {
+    fn of(kind: StreamKind) -> Self {
+        Self {
+            kind,
+            replica: None,
+        }
+    }
+
+    /// Returns the address of the replica that has answered, if the connection is to a replicated node.
+    pub(crate) fn replica(&self) -> Option<Address> {
+        self.replica.as_deref().cloned()
+    }
+
+    pub(crate) fn with_replica(mut self, replica: Option<Address>) -> Self {
+        self.replica = replica.map(Box::new);
+        self
+    }
+
     /// Connects to the listener at the address `to`, through the current host.
     ///
     /// # Errors
@@ -161,22 +188,22 @@ impl Stream {
 
     /// Wraps a custom host's stream implementation.
     pub fn new(stream: impl Duplex + 'static) -> Self {
-        Self(StreamKind::Other(Box::new(stream)))
+        Self::of(StreamKind::Other(Box::new(stream)))
     }
 
     /// Wraps the user's end of a stream in a tunnel.
     pub(crate) fn tunneled(stream: DuplexStream) -> Self {
-        Self(StreamKind::Tunneled(stream))
+        Self::of(StreamKind::Tunneled(stream))
     }
 
     /// Hands a TCP stream over to the step pool, whose threads then take the steps for its messages directly.
     pub(crate) fn into_link(self) -> io::Result<Self> {
-        let StreamKind::Tcp(stream) = self.0 else {
+        let StreamKind::Tcp(stream) = self.kind else {
             return Ok(self);
         };
         match step_pool::adopt(stream) {
             Ok(socket) => socket.map(Self::new),
-            Err(stream) => Ok(Self(StreamKind::Tcp(stream))),
+            Err(stream) => Ok(Self::of(StreamKind::Tcp(stream))),
         }
     }
 
@@ -185,7 +212,7 @@ impl Stream {
     /// A tunnel has authenticated its peer, and closes its streams if the peer dies. A limit would only make a busy
     /// node abandon the handshakes of all its shards, and start them again under the same load.
     pub(crate) fn handshake_limit(&self, configured: Duration) -> Duration {
-        match self.0 {
+        match self.kind {
             StreamKind::Tunneled(_) => Duration::MAX,
             StreamKind::Tcp(_) | StreamKind::Other(_) => configured,
         }
@@ -198,7 +225,7 @@ impl Stream {
         Box<dyn AsyncRead + Send + Unpin>,
         Box<dyn AsyncWrite + Send + Unpin>,
     ) {
-        match self.0 {
+        match self.kind {
             StreamKind::Tcp(stream) => {
                 let (reader, writer) = stream.into_split();
                 (Box::new(reader), Box::new(writer))
@@ -212,7 +239,7 @@ impl Stream {
     }
 
     fn inner(&mut self) -> Pin<&mut dyn Duplex> {
-        match &mut self.0 {
+        match &mut self.kind {
             StreamKind::Tcp(stream) => Pin::new(stream),
             StreamKind::Tunneled(stream) => Pin::new(stream),
             StreamKind::Other(stream) => Pin::new(stream),
@@ -232,7 +259,7 @@ pub(super) fn configure_tcp(stream: TcpStream) -> io::Result<Stream> {
 
 impl From<TcpStream> for Stream {
     fn from(stream: TcpStream) -> Self {
-        Self(StreamKind::Tcp(stream))
+        Self::of(StreamKind::Tcp(stream))
     }
 }
 

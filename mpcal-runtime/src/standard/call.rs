@@ -4,7 +4,7 @@
 //! the result for a later read.
 
 use std::fmt::Display;
-use std::future::Future;
+use std::future::{Future, pending};
 use std::io;
 use std::marker::PhantomData;
 use std::panic::AssertUnwindSafe;
@@ -172,13 +172,22 @@ impl<A: Data> Service<A> {
 }
 
 impl<A> ServiceState<A> {
-    /// Calls the closure, and returns the record that the model reads.
-    async fn call(&self, argument: A) -> Value {
+    /// Calls the closure, and returns the record that the model reads. `fence` is the log of a replicated node.
+    async fn call(&self, argument: A, fence: Option<Wal>) -> Value {
+        let is_queued = self.permits.available_permits() == 0;
         let _permit = self
             .permits
             .acquire()
             .await
             .expect("the semaphore is never closed");
+
+        // The step's ticket may be as old as the queue is long, and a successor may have repeated the call since.
+        if let Some(wal) = fence.filter(|_| is_queued)
+            && !wal.confirm().await
+        {
+            return pending().await;
+        }
+
         let running = AssertUnwindSafe(async move { (self.run)(argument).await }).catch_unwind();
         let error = match host::timeout(self.config.timeout, running).await {
             Ok(Ok(Ok(value))) => return Value::record([status("ok"), ("value", value)]),
@@ -234,6 +243,8 @@ struct StagedCall<I> {
     result: BoxFuture<'static, Value>,
     /// The service's count of unfinished calls.
     unfinished: Shared<i64>,
+    /// The log of a replicated node, whose end cancels the call.
+    fence: Option<Wal>,
 }
 
 pub(crate) struct CallStaging<I> {
@@ -269,6 +280,7 @@ impl<I: Data> Cell for CallTable<I> {
             number,
             result,
             unfinished,
+            fence,
         } in staged.calls.drain(..)
         {
             let calls = self.calls.clone();
@@ -276,8 +288,18 @@ impl<I: Data> Cell for CallTable<I> {
             let barrier = staged.barrier.clone();
             let finishing = self.finishing.clone();
             host::spawn(async move {
-                barrier.flushed().await;
-                let result = result.await;
+                let call = async {
+                    barrier.flushed().await;
+                    result.await
+                };
+                let result = match fence {
+                    None => call.await,
+                    Some(wal) => tokio::select! {
+                        biased;
+                        () = wal.stopped() => return,
+                        result = call => result,
+                    },
+                };
 
                 let finish = async move {
                     let _turn = finishing.lock().await;
@@ -413,12 +435,14 @@ impl<I: Data, A: Data, O: Data> MappingMacro for Caller<I, A, O> {
 
         let number = self.table.next_number.fetch_add(1, Ordering::Relaxed);
         let service = self.service.clone();
-        let result = async move { service.call(argument).await }.boxed();
+        let fence = section.fence.clone();
+        let result = async move { service.call(argument, fence).await }.boxed();
         let call = StagedCall {
             index: index.clone(),
             number,
             result,
             unfinished: unfinished.clone(),
+            fence: section.fence.clone(),
         };
 
         self.table

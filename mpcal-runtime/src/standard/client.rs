@@ -91,6 +91,25 @@ struct HandleState<Request: Data, Reply: Data> {
     dropped_count: Arc<AtomicU64>,
     warnings: Warnings,
     pairings: PairingTable,
+    /// The way to the leader, if this is the handle of a replica's front. No process reads its own queue.
+    #[cfg(feature = "replicas")]
+    relay: std::sync::OnceLock<Box<dyn CallRelay<Request, Reply>>>,
+}
+
+/// The reply to a call, or an error with `true` if a dropped reply may have caused it.
+pub(crate) type CallOutcome<Reply> = Result<Reply, (AnswerError, bool)>;
+
+/// The path of a replica's calls to the handle of the leader's run.
+#[cfg(feature = "replicas")]
+pub(crate) trait CallRelay<Request, Reply>: Send + Sync {
+    fn call(
+        &self,
+        key: Value,
+        request: Request,
+        limit: Duration,
+    ) -> host::SyncFuture<'_, CallOutcome<Reply>>;
+
+    fn submit(&self, request: Request) -> host::SyncFuture<'_, ()>;
 }
 
 /// The part of a handle that its resources use, without the type of the other direction.
@@ -163,6 +182,8 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
             dropped_count,
             warnings: Warnings::default(),
             pairings: PairingTable::default(),
+            #[cfg(feature = "replicas")]
+            relay: std::sync::OnceLock::new(),
         });
         Self {
             state,
@@ -202,7 +223,8 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
     /// The model reads the request with a fresh `requestId`, and the reply has the caller's id again.
     ///
     /// # Errors
-    /// Returns [`AnswerError::TimedOut`] if no reply arrives in time, in which case the request may still be executed.
+    /// Returns [`AnswerError::TimedOut`] if no reply arrives in time, or if the leader of a replicated node changes
+    /// first. The request may then still be executed.
     /// Returns [`AnswerError::KeyInUse`] if the request was not submitted because it is too large, and
     /// [`AnswerError::NoFreshId`] if the type of its `requestId` has no fresh values.
     ///
@@ -264,27 +286,39 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
         })
     }
 
-    /// Submits a request, and waits for its reply. An error comes with `true` if a dropped reply may have caused it.
-    async fn exchange(
-        &self,
-        call: Call<Request>,
-        limit: Duration,
-    ) -> Result<Reply, (AnswerError, bool)> {
+    /// Submits a request, and waits for its reply.
+    async fn exchange(&self, call: Call<Request>, limit: Duration) -> CallOutcome<Reply> {
         let Call {
             key,
             request,
             replaced_id,
         } = call;
+
+        let mut reply = cfg_select! {
+            feature = "replicas" => match self.state.relay.get() {
+                Some(relay) => relay.call(key, request, limit).await?,
+                None => self.exchange_here(key, request, limit).await?,
+            },
+            _ => self.exchange_here(key, request, limit).await?,
+        };
+        // This changes nothing in a reply without an id.
+        if let Some(id) = replaced_id.filter(|_| self.state.reply_may_have_id) {
+            request_id::set(&mut reply, &id);
+        }
+        Ok(reply)
+    }
+
+    /// Puts a request with the correlation `key` into the handle's own queue, and waits for its reply.
+    pub(crate) async fn exchange_here(
+        &self,
+        key: Value,
+        request: Request,
+        limit: Duration,
+    ) -> CallOutcome<Reply> {
         let state = &self.state;
         let dropped_before = state.dropped_count.load(Ordering::Relaxed);
         let error = match state.client.call(key.clone(), (key, request), limit).await {
-            Ok((_, mut reply)) => {
-                // This changes nothing in a reply without an id.
-                if let Some(id) = replaced_id.filter(|_| state.reply_may_have_id) {
-                    request_id::set(&mut reply, &id);
-                }
-                return Ok(reply);
-            }
+            Ok((_, reply)) => return Ok(reply),
             Err(error) => error,
         };
 
@@ -310,10 +344,21 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
     }
 
     /// Submits `request` as it is, without a caller.
-    pub(super) async fn submit(&self, request: Request) {
-        if self.limit.admits(&request) {
-            self.state.sender.send((NO_KEY, request)).await;
+    pub(crate) async fn submit(&self, request: Request) {
+        if !self.limit.admits(&request) {
+            return;
         }
+        #[cfg(feature = "replicas")]
+        if let Some(relay) = self.state.relay.get() {
+            return relay.submit(request).await;
+        }
+        self.state.sender.send((NO_KEY, request)).await;
+    }
+
+    /// Sends all further requests through `relay`, unless the handle already has one.
+    #[cfg(feature = "replicas")]
+    pub(crate) fn relay_through(&self, relay: Box<dyn CallRelay<Request, Reply>>) {
+        self.state.relay.get_or_init(|| relay);
     }
 
     pub(crate) fn pairings(&self) -> &PairingTable {

@@ -28,7 +28,7 @@ pub(crate) struct EventPublisher<K, E>(pub(crate) Arc<EventCell<K, E>>);
 pub(crate) struct EventCell<K, E> {
     header: Arc<CellHeader>,
     /// The number of events that a subscriber's buffer holds.
-    capacity: usize,
+    pub(crate) capacity: usize,
     subscribers: Mutex<SubscriberTable<K, E>>,
 }
 
@@ -83,6 +83,32 @@ pub(crate) enum NextEvent<E> {
 }
 
 impl<E: Data> EventBuffer<E> {
+    pub(crate) fn new() -> Arc<Self> {
+        Arc::new(Self {
+            queue: Mutex::new(EventQueue {
+                events: VecDeque::new(),
+                taken_count: 0,
+                released_count: 0,
+                has_overflowed: false,
+            }),
+            released: Notify::new(),
+        })
+    }
+
+    /// Appends and releases an event that the leader has released. Returns `false` if the buffer is full.
+    #[cfg(feature = "replicas")]
+    pub(crate) fn relay(&self, event: &E, capacity: usize) -> bool {
+        let count = self.push(event, &FlushWatch::default(), capacity);
+        count.map(|count| self.release(count)).is_some()
+    }
+
+    /// Records that an event did not fit into the leader's buffer.
+    #[cfg(feature = "replicas")]
+    pub(crate) fn overflow(&self) {
+        self.queue.lock().has_overflowed = true;
+        self.released.notify_one();
+    }
+
     pub(crate) fn take(&self) -> NextEvent<E> {
         let mut queue = self.queue.lock();
         let is_released = queue.taken_count < queue.released_count;
@@ -138,16 +164,7 @@ impl<K: Data, E> Drop for Registration<K, E> {
 impl<K: Data, E: Data> EventCell<K, E> {
     /// Adds a subscriber, whose buffer gets the events for `key` that are committed from now on.
     pub(crate) fn register(self: &Arc<Self>, key: &K) -> (Registration<K, E>, Arc<EventBuffer<E>>) {
-        let buffer = Arc::new(EventBuffer {
-            queue: Mutex::new(EventQueue {
-                events: VecDeque::new(),
-                taken_count: 0,
-                released_count: 0,
-                has_overflowed: false,
-            }),
-            released: Notify::new(),
-        });
-
+        let buffer = EventBuffer::new();
         let mut subscribers = self.subscribers.lock();
         let id = subscribers.next_id;
         subscribers.next_id += 1;

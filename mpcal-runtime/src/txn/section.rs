@@ -24,7 +24,7 @@ use crate::txn::ready_set::ReadySets;
 use crate::txn::stuttering::Stuttering;
 use crate::txn::wait_list::WatchSet;
 use crate::value::{Data, Value};
-use crate::wal::FlushBarrier;
+use crate::wal::{FlushBarrier, Wal};
 
 /// The transaction handle for one attempt at a critical section.
 ///
@@ -67,6 +67,8 @@ pub struct Section {
     /// The write-ahead log records that must be flushed before the archetype's output may leave the node. They record
     /// the durable state that the archetype has seen, which a crash could otherwise undo.
     barrier: FlushBarrier,
+    /// The log of the replicated node on which the process runs. The output of each step waits for a ticket of that log.
+    pub(crate) fence: Option<Wal>,
     /// The recorder of reads and writes, if the step log is enabled.
     recorder: Option<Box<Recorder>>,
     /// `true` if the step log already has the current attempt, which sends a synchronous message.
@@ -100,6 +102,7 @@ impl Section {
             time_of_day: None,
             on_commit: Vec::new(),
             barrier: FlushBarrier::default(),
+            fence: None,
             recorder: None,
             is_logged: false,
             observed: None,
@@ -386,6 +389,9 @@ impl Section {
     pub(crate) fn commit(&mut self, label: &'static str) -> StepResult<()> {
         if let (false, Some(recorder)) = (std::mem::take(&mut self.is_logged), &mut self.recorder) {
             recorder.log_commit(&self.process, label);
+        }
+        if let Some(wal) = &self.fence {
+            self.barrier.add_ticket(wal);
         }
         if self.footprint.is_empty() {
             self.footprint.release();

@@ -8,12 +8,35 @@ use smallvec::SmallVec;
 use super::{FlushWatch, Wal};
 use crate::host::inspection::LogPosition;
 
+/// The point that one log must reach before some output is released.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Mark {
+    /// The position that must be on disk.
+    pub(super) position: u64,
+    /// The [round](super::fence) that must have confirmed a replicated log's epoch, or 0.
+    pub(super) ticket: u64,
+}
+
+impl Mark {
+    pub(super) fn at(position: u64) -> Self {
+        Self {
+            position,
+            ticket: 0,
+        }
+    }
+
+    pub(super) fn raise(&mut self, other: Self) {
+        self.position = self.position.max(other.position);
+        self.ticket = self.ticket.max(other.ticket);
+    }
+}
+
 /// The log positions (log sequence numbers) that must be on disk before some data may leave the node.
 ///
 /// A barrier holds at most one position for each write-ahead log. A cell receives its barrier in
 /// [`Cell::depends`](crate::Cell::depends).
 #[derive(Default)]
-pub struct FlushBarrier(SmallVec<(Wal, u64), 1>);
+pub struct FlushBarrier(SmallVec<(Wal, Mark), 1>);
 
 // A commit copies its barrier for each cell and message, and all threads share the reference count of a log.
 impl Clone for FlushBarrier {
@@ -29,7 +52,7 @@ impl Clone for FlushBarrier {
     fn clone_from(&mut self, source: &Self) {
         match (&mut self.0[..], &source.0[..]) {
             ([], []) => {}
-            ([(wal, position)], [(other, newer)]) if wal.ptr_eq(other) => *position = *newer,
+            ([(wal, mark)], [(other, newer)]) if wal.ptr_eq(other) => *mark = *newer,
             _ => *self = source.clone(),
         }
     }
@@ -45,25 +68,36 @@ impl FlushBarrier {
     pub(crate) fn positions(&self) -> Vec<LogPosition> {
         self.0
             .iter()
-            .map(|(wal, record)| LogPosition {
+            .filter(|(wal, mark)| wal.flushed() < mark.position)
+            .map(|(wal, mark)| LogPosition {
                 log: wal.0.nonce,
-                record: *record,
+                record: mark.position,
             })
             .collect()
     }
 
     pub(crate) fn add(&mut self, wal: &Wal, position: u64) {
+        self.add_mark(wal, Mark::at(position));
+    }
+
+    /// Makes the barrier also wait for a confirmation of the epoch of `wal` that starts after this call.
+    #[inline]
+    pub(crate) fn add_ticket(&mut self, wal: &Wal) {
+        self.add_mark(wal, wal.0.ticket());
+    }
+
+    fn add_mark(&mut self, wal: &Wal, mark: Mark) {
         match self.0.iter_mut().find(|(w, _)| w.ptr_eq(wal)) {
-            Some((_, known)) => *known = (*known).max(position),
-            None => self.0.push((wal.clone(), position)),
+            Some((_, known)) => known.raise(mark),
+            None => self.0.push((wal.clone(), mark)),
         }
     }
 
     /// Adds those of `other`'s positions that are not on disk yet.
     pub(crate) fn merge(&mut self, other: &Self) {
-        for (wal, position) in &other.0 {
-            if wal.flushed() < *position {
-                self.add(wal, *position);
+        for (wal, mark) in &other.0 {
+            if !wal.0.has_reached(*mark) {
+                self.add_mark(wal, *mark);
             }
         }
     }
@@ -72,7 +106,7 @@ impl FlushBarrier {
     #[inline]
     pub(crate) fn prune(&mut self) {
         if !self.is_empty() {
-            self.0.retain(|(wal, position)| wal.flushed() < *position);
+            self.0.retain(|(wal, mark)| !wal.0.has_reached(*mark));
         }
     }
 
@@ -83,8 +117,8 @@ impl FlushBarrier {
     }
 
     fn add_to(&self, watch: &mut FlushWatch) {
-        for (wal, position) in &self.0 {
-            watch.add(wal, *position);
+        for (wal, mark) in &self.0 {
+            watch.add(wal, *mark);
         }
     }
 
@@ -93,8 +127,10 @@ impl FlushBarrier {
     /// # Cancel safety
     /// This method is cancel safe.
     pub async fn flushed(&self) {
-        for (wal, position) in &self.0 {
-            wal.wait_flushed(*position).await;
+        for (wal, mark) in &self.0 {
+            if !wal.0.reach(*mark).await {
+                std::future::pending().await
+            }
         }
     }
 }
@@ -102,7 +138,7 @@ impl FlushBarrier {
 impl std::fmt::Debug for FlushBarrier {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_list()
-            .entries(self.0.iter().map(|(_, position)| position))
+            .entries(self.0.iter().map(|(_, mark)| mark.position))
             .finish()
     }
 }

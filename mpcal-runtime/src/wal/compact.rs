@@ -29,6 +29,9 @@ const SYNC_INTERVAL_BYTES: u64 = 4 << 20;
 /// The name in the records that only wake the writer thread. It never has a value.
 const REQUEST_NAME: &str = "compaction/request";
 
+/// The header of a finished snapshot that the replicas are to install, and the channel for the outcome.
+pub(super) type Upload = (FileHeader, oneshot::Sender<io::Result<()>>);
+
 impl Wal {
     /// Compacts the log now, and waits until the obsolete files are removed. Critical sections keep committing.
     ///
@@ -120,6 +123,16 @@ pub(super) async fn compact(
         .inspect_err(|_| drop(files.disk.remove(&files.temporary_path())))
         .map_err(with_path(&files.temporary_path()))?;
 
+    if let Some(uploads) = &inner.uploads {
+        let (done, outcome) = oneshot::channel();
+        let _ = uploads.send((header, done));
+        let uploaded = outcome
+            .await
+            .unwrap_or_else(|_| Err(io::ErrorKind::Interrupted.into()));
+        files.remove(&files.temporary_path())?;
+        return uploaded.map(|()| snapshot_length);
+    }
+
     let replace = || files.disk.rename(&files.temporary_path(), files.first());
     files.disk.free_after(files.first(), &replace)?;
     check_cancelled(keep_going)?;
@@ -146,7 +159,7 @@ fn check_cancelled(keep_going: &mut (dyn FnMut() -> bool + Send)) -> io::Result<
 ///
 /// Before returning, waits until the snapshot and all the log records that it includes are on disk. The caller can then
 /// safely rename the temporary file over the log's first file.
-async fn write_snapshot(
+pub(super) async fn write_snapshot(
     inner: &WalInner,
     files: &LogFiles,
     header: FileHeader,

@@ -34,6 +34,9 @@ impl WeakWal {
     /// Starts to verify the log's files, and to rewrite them from memory if they are damaged.
     pub(crate) fn start_scrub(&self) -> io::Result<()> {
         let log = self.0.upgrade().ok_or_else(unusable)?;
+        if log.is_replicated() {
+            return Ok(());
+        }
         host::run_apart("wal-scrub", async move { log.scrub().await })
     }
 }
@@ -86,8 +89,11 @@ impl Drop for FlushHold {
     }
 }
 
-/// The point up to which a log's files have been written.
-pub(crate) struct LogEnd {
+/// The point up to which a log has been written, as a function that opens its files.
+pub(crate) struct LogEnd(pub(super) Box<dyn Fn() -> io::Result<Vec<CutFile>> + Send + Sync>);
+
+/// The end of a log that has files of its own.
+struct FileEnd {
     files: LogFiles,
     /// The header and the length of the file to which records are appended.
     header: FileHeader,
@@ -107,17 +113,24 @@ pub(crate) struct CutFile {
 }
 
 impl LogEnd {
-    pub(super) fn new(files: &LogFiles, active: &ActiveSegment, position: u64) -> Self {
-        Self {
+    pub(super) fn of_files(files: &LogFiles, active: &ActiveSegment, position: u64) -> Self {
+        let end = FileEnd {
             files: files.clone(),
             header: active.header,
             length: active.length,
             position,
-        }
+        };
+        Self(Box::new(move || end.open()))
     }
 
     /// Opens the log's files. This blocks, and the result is valid only if the hold outlasts the call.
     pub(crate) fn open(&self) -> io::Result<Vec<CutFile>> {
+        (self.0)()
+    }
+}
+
+impl FileEnd {
+    fn open(&self) -> io::Result<Vec<CutFile>> {
         // A running compaction may replace the first file and remove its segments. No other one starts during a hold.
         match self.try_open() {
             Err(error) if error.kind() == io::ErrorKind::NotFound => self.try_open(),

@@ -21,6 +21,8 @@ use crate::host::{Access, Disk, DiskFile};
 pub(super) struct LogFiles {
     pub(super) disk: Arc<dyn Disk>,
     path: PathBuf,
+    /// The path of the first file. It differs from `path` only in a replica, where each snapshot has a name of its own.
+    pub(super) first: PathBuf,
 }
 
 /// The file to which records are currently appended.
@@ -98,6 +100,7 @@ impl LogFiles {
         Self {
             disk: crate::host::disk(),
             path: path.to_owned(),
+            first: path.to_owned(),
         }
     }
 
@@ -109,7 +112,7 @@ impl LogFiles {
     }
 
     pub(super) fn first(&self) -> &Path {
-        &self.path
+        &self.first
     }
 
     /// Returns the log's path with `.` and `suffix` appended.
@@ -143,7 +146,7 @@ impl LogFiles {
     }
 
     /// Returns the numbers of the existing segments, in ascending order.
-    fn segment_numbers(&self) -> io::Result<Vec<u64>> {
+    pub(super) fn segment_numbers(&self) -> io::Result<Vec<u64>> {
         let Some(log_name) = self.path.file_name() else {
             return Err(io::ErrorKind::InvalidInput.into());
         };
@@ -195,7 +198,7 @@ impl LogFiles {
     /// of that new log.
     pub(super) fn open(&self, nonce: u64, config: &WalConfig) -> io::Result<OpenedLog> {
         let numbers = self.segment_numbers()?;
-        if !self.disk.exists(&self.path)? {
+        if !self.disk.exists(&self.first)? {
             if let Some(number) = numbers.first() {
                 let first = self.path.display();
                 let other = self.segment_path(*number);
@@ -298,7 +301,11 @@ impl LogFiles {
         config: &WalConfig,
         obsolete: &mut Vec<PathBuf>,
     ) -> io::Result<Vec<SegmentReader>> {
-        let mut parts = vec![SegmentReader::open(&*self.disk, self.path.clone(), config)?];
+        let mut parts = vec![SegmentReader::open(
+            &*self.disk,
+            self.first.clone(),
+            config,
+        )?];
         let mut next = parts[0].header.number + 1;
         for (n, number) in numbers.iter().enumerate() {
             let path = self.segment_path(*number);

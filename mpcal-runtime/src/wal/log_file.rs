@@ -2,32 +2,24 @@
 //! compaction when enough records have accumulated.
 
 use std::io::{self, SeekFrom};
-use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures_util::FutureExt;
-use tokio::sync::oneshot::{self, error::TryRecvError};
 
 use super::compact::compact;
+use super::compactor::{Compactor, Observer};
 use super::cut::LogEnd;
 use super::files::{ActiveSegment, LogFiles, OpenedLog, is_shortage, with_path};
 use super::presence::Presence;
 use super::record::{FILE_HEADER_LEN, FileHeader};
 use super::watermark::WatermarkFile;
 use super::{BoxedFuture, CompactingStorage, Storage, WalConfig, WalInner};
-use crate::base::error::panic_text;
 use crate::host;
 
 /// The number of zero bytes that are preallocated after the records. Overwriting them leaves the file's length
 /// unchanged, so the fsync need not update that metadata.
 const PREALLOCATED_BYTES: u64 = 1 << 20;
-
-/// The number of attempts to start a postponed compaction while the log grows by `WalConfig::compact_at`.
-const ATTEMPTS_PER_THRESHOLD: u64 = 16;
-
-/// A test hook that is called before each step of a compaction.
-pub(super) type Observer = Arc<dyn Fn() + Send + Sync>;
 
 /// The storage of a log on disk. It holds the lock that keeps other processes from opening the log.
 pub(super) struct LogFile {
@@ -39,19 +31,9 @@ pub(super) struct LogFile {
     /// The counter [`WalInner::length`].
     total_length: Arc<AtomicU64>,
     compact_at: u64,
-    /// The number of bytes of records written since the last compaction started, without packing.
-    bytes_since_snapshot: u64,
-    /// The value of `bytes_since_snapshot` that triggers the next compaction.
-    compaction_threshold: u64,
-    /// The receiver for the result of the running compaction, or `None` if no compaction is running. A successful
-    /// result is the length of the new snapshot.
-    compaction: Option<oneshot::Receiver<io::Result<u64>>>,
-    /// The sender that makes the running compaction give up.
-    cancel: Option<oneshot::Sender<()>>,
+    compactor: Compactor,
     /// The sequence number of the last record that the log held when it was opened.
     opened_at: u64,
-    /// The test hook that is called before each step of a compaction.
-    observer: Observer,
     pub(super) watermark: Option<WatermarkFile>,
     presence: Presence,
     _lock: Box<dyn Send>,
@@ -75,7 +57,8 @@ impl LogFile {
         } = opened;
         let compact_at = config.compact_at;
         let allocated_length = active.length;
-        let compaction_threshold = compact_at.max(snapshot_length);
+        let mut compactor = Compactor::new(files.clone(), compact_at, observer);
+        compactor.reset(snapshot_length, bytes_since_snapshot);
         Self {
             presence: Presence::new(&files, active_path == files.first()),
             files,
@@ -83,12 +66,8 @@ impl LogFile {
             allocated_length,
             total_length: inner.length.clone(),
             compact_at,
-            bytes_since_snapshot,
-            compaction_threshold,
-            compaction: None,
-            cancel: None,
+            compactor,
             opened_at: inner.flushed(),
-            observer,
             watermark: None,
             _lock: lock,
         }
@@ -132,11 +111,8 @@ impl LogFile {
         )?;
         self.presence.start_file(true);
         self.total_length.store(snapshot_length, Ordering::Relaxed);
-        (
-            self.allocated_length,
-            self.bytes_since_snapshot,
-            self.compaction_threshold,
-        ) = (self.active.length, 0, self.compact_at.max(snapshot_length));
+        self.allocated_length = self.active.length;
+        self.compactor.reset(snapshot_length, 0);
         Ok(())
     }
 
@@ -210,98 +186,6 @@ impl LogFile {
         self.allocated_length = self.active.length;
         Ok(header)
     }
-
-    fn start_compaction(&mut self, inner: &Arc<WalInner>) -> io::Result<()> {
-        let requests = std::mem::take(&mut *inner.compaction_requests.lock());
-        let header = match self.start_segment(inner.flushed()) {
-            Err(error) if is_shortage(&error) => {
-                self.postpone(&error);
-                answer(requests, Err(&error));
-                return Ok(());
-            }
-            started => started?,
-        };
-        self.bytes_since_snapshot = 0;
-        let replaced_length = self.total_length.load(Ordering::Relaxed);
-        inner.reclamation.begin_compaction(header.after);
-
-        let log = inner.clone();
-        let files = self.files.clone();
-        let observer = self.observer.clone();
-        let (done, compaction) = oneshot::channel();
-        self.compaction = Some(compaction);
-        let (cancel, cancelled) = oneshot::channel();
-        self.cancel = Some(cancel);
-
-        let spawned = host::run_apart("wal-compact", async move {
-            let mut keep_going = || {
-                observer();
-                !log.has_stopped()
-            };
-            let compacted = AssertUnwindSafe(compact(&log, &files, header, &mut keep_going));
-            let result = tokio::select! {
-                biased;
-                result = compacted.catch_unwind() => {
-                    result.unwrap_or_else(|panic| Err(io::Error::other(panic_text(&*panic))))
-                }
-                Ok(()) = cancelled => {
-                    let removed = files.remove(&files.temporary_path());
-                    removed.and(Err(io::ErrorKind::StorageFull.into()))
-                }
-            };
-
-            if let Ok(snapshot_length) = result {
-                log.length.fetch_add(snapshot_length, Ordering::Relaxed);
-                log.length.fetch_sub(replaced_length, Ordering::Relaxed);
-            }
-            log.reclamation.end_compaction();
-
-            answer(requests, result.as_ref().map(|_| ()));
-            // The receiver may have been dropped if the log is closed.
-            let _ = done.send(result);
-            log.wake_for_requests();
-        });
-
-        if let Err(error) = spawned {
-            inner.reclamation.end_compaction();
-            self.compaction = None;
-            self.postpone(&error);
-        }
-        Ok(())
-    }
-
-    fn finish_compaction(&mut self, result: io::Result<u64>) {
-        match result {
-            Ok(snapshot_length) => self.compaction_threshold = self.compact_at.max(snapshot_length),
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Err(error) if is_shortage(&error) => self.postpone(&error),
-            Err(error) => self.failed(&error.to_string()),
-        }
-    }
-
-    /// Reports a compaction that has lacked a resource, and schedules the next attempt.
-    fn postpone(&mut self, error: &io::Error) {
-        let path = self.files.first().display();
-        tracing::warn!(%path, %error, "the compaction of the write-ahead log is postponed");
-        self.compaction_threshold =
-            self.bytes_since_snapshot + self.compact_at / ATTEMPTS_PER_THRESHOLD;
-    }
-
-    /// Handles a failed compaction: reports `error`, and doubles the log size that triggers the next attempt. The
-    /// failure loses no data, because the uncompacted files remain.
-    fn failed(&mut self, error: &str) {
-        let path = self.files.first().display();
-        tracing::error!(%path, error, "cannot compact the write-ahead log; its old segments are kept");
-        self.compaction_threshold = self.compaction_threshold.saturating_mul(2);
-    }
-}
-
-/// Passes the outcome of a compaction to the callers that have requested it.
-fn answer(requests: Vec<oneshot::Sender<io::Result<()>>>, outcome: Result<(), &io::Error>) {
-    for request in requests {
-        let _ =
-            request.send(outcome.map_err(|error| io::Error::new(error.kind(), error.to_string())));
-    }
 }
 
 impl Storage for LogFile {
@@ -330,7 +214,7 @@ fn write_zeros(file: &mut dyn host::DiskFile, length: usize) -> io::Result<()> {
 
 impl CompactingStorage for LogFile {
     fn record_growth(&mut self, plain_length: u64) {
-        self.bytes_since_snapshot += plain_length;
+        self.compactor.bytes_since_snapshot += plain_length;
     }
 
     fn record_flush(&mut self, position: u64) -> io::Result<()> {
@@ -344,31 +228,23 @@ impl CompactingStorage for LogFile {
     }
 
     fn compact(&mut self, inner: &Arc<WalInner>) -> io::Result<()> {
-        if let Some(compaction) = &mut self.compaction {
-            let result = match compaction.try_recv() {
-                Err(TryRecvError::Empty) => return Ok(()),
-                Err(TryRecvError::Closed) => Err(io::Error::other(
-                    "the compaction task ended without a result",
-                )),
-                Ok(result) => result,
-            };
-            self.compaction = None;
-            self.finish_compaction(result);
-        }
-        if self.bytes_since_snapshot < self.compaction_threshold
-            && inner.compaction_requests.lock().is_empty()
-        {
+        if !self.compactor.should_start(inner) {
             return Ok(());
         }
-        self.start_compaction(inner)
+        match self.start_segment(inner.flushed()) {
+            Ok(header) => self.compactor.start(inner, header),
+            Err(error) if is_shortage(&error) => self.compactor.decline(inner, &error),
+            Err(error) => return Err(error),
+        }
+        Ok(())
     }
 
     fn is_due(&self) -> bool {
-        self.compaction.is_some() || self.bytes_since_snapshot >= self.compaction_threshold
+        self.compactor.is_due()
     }
 
     fn end(&self, position: u64) -> Option<LogEnd> {
-        Some(LogEnd::new(&self.files, &self.active, position))
+        Some(LogEnd::of_files(&self.files, &self.active, position))
     }
 
     fn rewrite_stopped(&mut self, log: &WalInner) -> io::Result<()> {
@@ -376,20 +252,11 @@ impl CompactingStorage for LogFile {
     }
 
     fn cancel_compaction(&mut self) -> bool {
-        if let Some(cancel) = self.cancel.take() {
-            let _ = cancel.send(());
-        }
-        self.compaction.is_some()
+        self.compactor.cancel()
     }
 
     fn join_compaction(&mut self) -> BoxedFuture<'_> {
-        Box::pin(async {
-            if let Some(compaction) = self.compaction.take()
-                && let Ok(result) = compaction.await
-            {
-                self.finish_compaction(result);
-            }
-        })
+        Box::pin(self.compactor.join())
     }
 }
 

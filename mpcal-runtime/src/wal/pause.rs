@@ -15,12 +15,12 @@ impl Wal {
     pub(crate) fn set_paused(&self, is_paused: bool) {
         let pending = self.0.pending.lock();
         let was_paused = self.0.is_paused.swap(is_paused, Ordering::AcqRel);
-        let has_records = !pending.bytes.is_empty();
+        let has_work = !pending.bytes.is_empty() || self.0.rounds.is_due();
         drop(pending);
 
         if was_paused {
             self.0.progress.notify_waiters();
-            if has_records {
+            if has_work {
                 self.0.work.notify_one();
             }
         }

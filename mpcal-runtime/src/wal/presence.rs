@@ -237,9 +237,12 @@ impl WalInner {
             let Some(log) = log.filter(|log| log.usable.load(Ordering::Acquire)) else {
                 return false;
             };
-            log.is_check_due.store(true, Ordering::Release);
-            log.work.notify_one();
-            log.scrub_if_due();
+            // The files of a replicated log belong to its replica, which outlives the log.
+            if !log.is_replicated() {
+                log.is_check_due.store(true, Ordering::Release);
+                log.work.notify_one();
+                log.scrub_if_due();
+            }
             log.reclaim_if_due();
             true
         })

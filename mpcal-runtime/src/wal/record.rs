@@ -137,6 +137,14 @@ pub(super) fn crc32(bytes: &[u8]) -> u32 {
     crc32fast::hash(bytes)
 }
 
+/// Returns the CRC-32 of some bytes whose CRC-32 is `earlier`, followed by `bytes`.
+#[cfg(feature = "replicas")]
+pub(super) fn extend_crc32(earlier: u32, bytes: &[u8]) -> u32 {
+    let mut hasher = crc32fast::Hasher::new_with_initial(earlier);
+    hasher.update(bytes);
+    hasher.finalize()
+}
+
 /// Returns the CRC-32 of the nonce followed by `bytes`.
 fn checksum(nonce: u64, bytes: &[u8]) -> [u8; 4] {
     let mut hasher = crc32fast::Hasher::new();

@@ -60,6 +60,18 @@ impl WalWriter {
         self.seal(log, last);
         append(&mut *self.storage, &self.bytes).await?;
         host::pause().await;
+
+        if log.is_replicated() {
+            self.storage.replicate(last).await?;
+            log.rounds.finish();
+            if self.bodies.is_empty() {
+                log.progress.notify_waiters();
+                return Ok(());
+            }
+            // The replicas apply whole batches, so their files have no torn tail and need no flush marker.
+            self.flush(log, last, start)?;
+            return self.storage.compact(log);
+        }
         self.flush(log, last, start)?;
 
         // A compaction starts a segment after the flushed position. The marker has the next position, so it must go
@@ -171,12 +183,13 @@ impl WalInner {
         }
         self.pending.lock().stopped = true;
         self.progress.notify_waiters();
+        self.failure.notify_waiters();
         let writer = self.writer.lock().take();
         if let Some(mut writer) = writer {
             writer.storage.join_compaction().await;
 
             // The caller of `close` is about to report that all records are on disk.
-            if !self.failed.load(Ordering::Acquire) && host::is_os() {
+            if !self.failed.load(Ordering::Acquire) && host::is_os() && !self.is_replicated() {
                 let mut checked = writer.storage.check_presence().map(drop);
 
                 // A log that was merely dropped is still marked as usable, and its owner may reopen it at once.
@@ -199,11 +212,13 @@ impl WalInner {
             self.check_presence_if_due();
             {
                 let (mut pending, mut slot) = (self.pending.lock(), self.writer.lock());
-                let is_idle = pending.bytes.is_empty() || self.is_paused();
+                let has_work = !pending.bytes.is_empty() || self.rounds.is_due();
+                let is_idle = !has_work || self.is_paused();
                 let is_over = is_idle && pending.closed || self.failed.load(Ordering::Acquire);
                 if let Some(mut writer) = slot.take_if(|_| !is_over && !is_idle && !self.is_held())
                 {
                     let last = pending.take(&mut writer.bodies);
+                    self.rounds.start();
                     return Some((writer, last));
                 }
                 if is_over && slot.is_some() {
@@ -241,7 +256,7 @@ impl WalInner {
         }
         // If the log is closed or has failed, the writer thread is about to drop the storage.
         let is_over = pending.closed || self.failed.load(Ordering::Acquire);
-        let is_open = !is_over && !self.is_paused() && !self.is_held();
+        let is_open = !is_over && !self.is_paused() && !self.is_held() && !self.is_replicated();
         let Some(mut writer) = slot.take_if(|writer| is_open && !writer.storage.is_due()) else {
             drop(slot);
             return self.notify_writer(pending);

@@ -118,14 +118,26 @@ fn targets<'b>(
     }
 
     let target = |name: &String| {
+        // A replicated node is restored on one replica, which founds the new group from that log.
+        let seat = layout.cluster.seat(name).ok();
+        let spec = match seat {
+            Some(seat) => Some(layout.cluster.nodes[seat.node].as_seen_by(seat.replica)),
+            None => layout
+                .cluster
+                .nodes
+                .iter()
+                .find(|node| node.name == *name)
+                .map(|node| node.as_seen_by(Some(0))),
+        };
+        let name = spec.as_ref().map_or(name, |spec| &spec.name);
+
         let node = manifest.nodes.iter().find(|node| node.name == *name);
         let node = node.ok_or_else(|| {
             let nodes = list(backup.nodes());
             Error::new(format!("it has no node `{name}`; its nodes are {nodes}"))
         })?;
 
-        let spec = layout.cluster.nodes.iter().find(|node| node.name == *name);
-        let data = spec.and_then(|spec| spec.data.as_ref());
+        let data = spec.as_ref().and_then(|spec| spec.data.as_ref());
         let data = data.unwrap_or(&layout.cluster.settings.data).clone();
         Ok(Target {
             node,
@@ -193,6 +205,7 @@ impl Target<'_> {
 
         let mut existing = Vec::from_iter(names.iter().map(|name| self.data.join(name)));
         existing.retain(|path| *path != self.marker_path());
+        existing.extend(identity::replica_directories(&self.data, &self.node.name));
         for directory in self.subdirectories() {
             if !names_in(&directory)?.is_empty() {
                 existing.push(directory);

@@ -181,6 +181,13 @@ impl Source {
         }
 
         let core = self.core()?;
+        // A successor's writes during the hold would be missing from the cut.
+        if let Some(wal) = core.fence()
+            && !wal.confirm().await
+        {
+            return Err(Failure::temporary("another replica has taken over"));
+        }
+
         let entries = files.iter().map(|file| entry(file, core.data()));
         let cut = Cut {
             files: entries.collect::<Response<_>>()?,

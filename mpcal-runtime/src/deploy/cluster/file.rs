@@ -9,13 +9,14 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use serde::Deserialize;
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer};
 use serde_json::Value as Json;
 use toml::Spanned;
 use toml::de::DeTable;
 use toml_writer::{ToTomlKey, ToTomlValue, TomlWrite, WriteTomlValue};
 
-use super::{AnyCluster, Cluster, LostData, NodeSpec, ResourceSettings, Settings};
+use super::{AnyCluster, Cluster, LostData, NodeSpec, ReplicaSpec, ResourceSettings, Settings};
 use crate::deploy::choices::Choices;
 use crate::deploy::definition::Definition;
 use crate::deploy::error::{Error, Result, list};
@@ -45,6 +46,7 @@ struct Document {
     lost_data: Option<LostData>,
     shards: Option<usize>,
     max_members: Option<u16>,
+    election_timeout: Option<Spanned<humantime_serde::Serde<Duration>>>,
     #[serde(default)]
     compatible: Vec<Spanned<String>>,
     #[serde(default)]
@@ -66,13 +68,75 @@ struct Document {
 #[serde(deny_unknown_fields)]
 struct NodeTable {
     name: Spanned<String>,
-    address: Spanned<Address>,
+    address: Option<Spanned<Address>>,
+    replicas: Option<Spanned<Vec<ReplicaEntry>>>,
     listen: Option<SocketAddr>,
     processes: Vec<Spanned<Json>>,
     data: Option<PathBuf>,
     metrics: Option<SocketAddr>,
     #[serde(default)]
     settings: BTreeMap<String, Json>,
+}
+
+/// An item of `replicas`, which is an address or a table.
+struct ReplicaEntry(ReplicaTable);
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct ReplicaTable {
+    address: Address,
+    listen: Option<SocketAddr>,
+    data: Option<PathBuf>,
+    metrics: Option<SocketAddr>,
+    #[serde(default)]
+    settings: BTreeMap<String, Json>,
+}
+
+// An untagged enum would hide the reason why an address or a key is wrong.
+impl<'de> Deserialize<'de> for ReplicaEntry {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let table = match Json::deserialize(deserializer)? {
+            address @ Json::String(_) => serde_json::json!({ "address": address }),
+            table @ Json::Object(_) => table,
+            other => {
+                return Err(D::Error::custom(format!(
+                    "expected an address or a table, found {other}"
+                )));
+            }
+        };
+        ReplicaTable::deserialize(table)
+            .map(Self)
+            .map_err(D::Error::custom)
+    }
+}
+
+impl NodeTable {
+    /// Returns the node's address, which lists its replicas if it has any.
+    fn address(&self, source: &ConfigSource<'_>) -> Result<Address> {
+        let refuse = |span, message| Err(error_at(source, Some(span), message));
+        match (&self.address, &self.replicas) {
+            (Some(address), None) => Ok(address.get_ref().clone()),
+            (None, None) => refuse(
+                self.name.span(),
+                "the node needs an `address`, or `replicas`",
+            ),
+            (Some(address), Some(_)) => refuse(
+                address.span(),
+                "a node with `replicas` has no `address`: remove it",
+            ),
+            (None, Some(replicas)) => {
+                let addresses =
+                    Vec::from_iter(replicas.get_ref().iter().map(|it| it.0.address.clone()));
+                if addresses.len() < 2 || addresses.iter().any(Address::is_replicated) {
+                    return refuse(
+                        replicas.span(),
+                        "list three or five replicas, each with one address",
+                    );
+                }
+                Ok(Address::of_replicas(addresses))
+            }
+        }
+    }
 }
 
 #[derive(Default, Deserialize)]
@@ -250,19 +314,29 @@ impl Document {
                 .as_str()
                 .map_or_else(|| value.to_string(), str::to_owned)
         };
+        let settings = |table: &BTreeMap<String, Json>| {
+            table
+                .iter()
+                .map(|(key, value)| (key.clone(), text(value)))
+                .collect()
+        };
+        let replica = |ReplicaEntry(table): &ReplicaEntry| ReplicaSpec {
+            listen: table.listen,
+            data: table.data.as_ref().map(|data| source.path(data)),
+            metrics: table.metrics,
+            settings: settings(&table.settings),
+        };
         let node = |table: &NodeTable| {
+            let replicas = table.replicas.iter().flat_map(Spanned::get_ref);
             Ok(NodeSpec {
                 name: table.name.get_ref().clone(),
-                address: table.address.get_ref().clone(),
+                address: table.address(source)?,
                 listen: table.listen,
                 processes: table.processes.iter().map(id).collect::<Result<_>>()?,
                 data: table.data.as_ref().map(|data| source.path(data)),
                 metrics: table.metrics,
-                settings: table
-                    .settings
-                    .iter()
-                    .map(|(key, value)| (key.clone(), text(value)))
-                    .collect(),
+                settings: settings(&table.settings),
+                replicas: replicas.map(replica).collect(),
             })
         };
         self.node.iter().map(node).collect()
@@ -280,6 +354,13 @@ impl Document {
         settings.initial.table.clone_from(&self.initial);
         settings.shards = self.shards.unwrap_or(settings.shards);
         settings.max_members = self.max_members.map_or(settings.max_members, usize::from);
+        if let Some(timeout) = &self.election_timeout {
+            settings.election_timeout = **timeout.get_ref();
+            if !(10..=60_000).contains(&settings.election_timeout.as_millis()) {
+                let message = "the `election_timeout` must be from 10 ms to 60 s";
+                return Err(error_at(source, Some(timeout.span()), message));
+            }
+        }
         if let Some(table) = self.mailboxes.take() {
             if table.get_ref().delivery.is_some() {
                 let message =
@@ -356,7 +437,15 @@ impl Document {
     fn locate(&self, source: &ConfigSource<'_>, Fault { site, message }: Fault) -> Error {
         let span = match site {
             Site::Name { node } => Some(self.node[node].name.span()),
-            Site::Address { node } => Some(self.node[node].address.span()),
+            Site::Address { node } => {
+                let NodeTable {
+                    address, replicas, ..
+                } = &self.node[node];
+                address
+                    .as_ref()
+                    .map(Spanned::span)
+                    .or(replicas.as_ref().map(Spanned::span))
+            }
             Site::Process { node, item } => Some(self.node[node].processes[item].span()),
             Site::Resource(name) => self
                 .resources

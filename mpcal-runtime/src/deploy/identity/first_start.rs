@@ -38,7 +38,8 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 /// would hide a later loss.
 pub(in crate::deploy) fn check_declared_new(core: &NodeCore) -> Result<()> {
     let has_run = core.opened_wal().is_some() && !core.record().is_new();
-    if !(core.cluster.settings.is_new && has_run) {
+    // A replica checks the flag once, against its own directory.
+    if !(core.cluster.settings.is_new && has_run) || core.spec().address.is_replicated() {
         return Ok(());
     }
 

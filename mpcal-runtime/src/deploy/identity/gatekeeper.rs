@@ -176,13 +176,18 @@ impl Gatekeeper {
         }
     }
 
-    /// Describes a process that claims to be `peer`, although another one answers at that address.
-    pub(super) fn describe_copy(&self, peer: &NodeSpec, theirs: &Credentials) -> String {
-        format!(
+    /// Refuses a process that claims to be `peer`, although another one answers at that address.
+    pub(super) fn refuse_copy(&self, peer: &NodeSpec, theirs: &Credentials) -> Refusal {
+        // A deposed leader is no fault of the operator, and finds out by itself.
+        if peer.address.is_replicated() && peer.address == theirs.address {
+            return Refusal::Unreachable;
+        }
+
+        Refusal::Foreign(format!(
             "`{}` runs at {}, so `{}` refuses a second one with the address {}: stop that copy; if it belongs to \
              another cluster, correct the address of `{2}` in its cluster file",
             peer.name, peer.address, self.own.name, theirs.address
-        )
+        ))
     }
 
     /// Describes a `peer` whose statement `theirs` shows that it belongs to another cluster.
@@ -444,14 +449,30 @@ impl Gatekeeper {
             self.addressed.lock().insert(name.to_owned());
         }
 
+        let replicated = self.peer(name).filter(|peer| peer.address.is_replicated());
+        let is_replicated = replicated.is_some();
+        let is_failover = self
+            .state
+            .lock()
+            .admitted
+            .get(name)
+            .is_some_and(|(known, _)| *known != run);
+        if let Some((peer, core)) = replicated.filter(|_| is_failover).zip(self.core.upgrade()) {
+            let tunnels = core.resources.lock().tunnels.clone();
+            tunnels.inspect(|tunnels| tunnels.reset(&peer.address));
+        }
+
         self.change_state(|state| {
             if state
                 .admitted
                 .get(name)
                 .is_none_or(|(known, _)| *known != run)
             {
-                let position = Arc::new(PeerPosition::new(self.advanced.clone()));
-                state.admitted.insert(name.to_owned(), (run, position));
+                let position = Arc::new(PeerPosition::new(self.advanced.clone(), is_replicated));
+                if let Some((_, earlier)) = state.admitted.insert(name.to_owned(), (run, position))
+                {
+                    earlier.supersede();
+                }
             }
             if is_addressed {
                 state.admitted[name].1.mark_addressed();
@@ -565,7 +586,7 @@ impl Gatekeeper {
         let called = async {
             match self.call(peer, self.config.handshake_timeout).await {
                 Ok(()) if self.admitted(&peer.name, theirs.run).is_some() => Ok(()),
-                Ok(()) => Err(Refusal::Foreign(self.describe_copy(peer, theirs))),
+                Ok(()) => Err(self.refuse_copy(peer, theirs)),
                 Err(Refusal::Unreachable) if is_volatile => {
                     self.check_address(peer, theirs)?;
                     self.mark_admitted(&peer.name, theirs.run, has_address);

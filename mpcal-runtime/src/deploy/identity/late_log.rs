@@ -115,10 +115,15 @@ impl Gatekeeper {
         });
     }
 
-    /// Readies a late log for the comparison with a peer's `sighting` of it.
+    /// Readies the log for the comparison with a peer's `sighting` of it.
     pub(super) async fn prepare_log(&self, sighting: Option<&Sighting>) -> io::Result<()> {
         if self.state.lock().has_log {
-            return Ok(());
+            // A deposed leader would take a sighting of its successor for evidence that its own log is an old copy.
+            let wal = self.table()?.wal().cloned();
+            return match wal {
+                Some(wal) if !wal.confirm().await => Err(io::ErrorKind::ConnectionAborted.into()),
+                Some(_) | None => Ok(()),
+            };
         }
         let failed = |error: Error| io::Error::other(error.to_string());
 

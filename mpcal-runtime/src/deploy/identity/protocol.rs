@@ -268,7 +268,7 @@ impl Gatekeeper {
                     .find(&holder)
                     .is_some_and(|node| node.name == peer.name) =>
             {
-                let refusal = Refusal::Foreign(self.describe_copy(&peer, theirs));
+                let refusal = self.refuse_copy(&peer, theirs);
                 self.warn_once(&peer.name, theirs.run, &refusal);
                 Err(refusal)
             }

@@ -64,6 +64,27 @@ pub(in crate::deploy) fn has_log(directory: &Path, node: &str) -> bool {
     host::disk().exists(&log).unwrap_or(false)
 }
 
+/// Returns the directories in `directory` that belong to replicas of `node`. Their names are `NODE@ADDRESS`.
+pub(in crate::deploy) fn replica_directories(directory: &Path, node: &str) -> Vec<PathBuf> {
+    let prefix = format!("{node}@");
+    let mut names = host::disk().names(directory).unwrap_or_default();
+    names.retain(|name| name.as_encoded_bytes().starts_with(prefix.as_bytes()));
+    names.sort();
+    names.iter().map(|name| directory.join(name)).collect()
+}
+
+/// Fails if `node`, which is to run without replicas, has been replicated in `directory`. It would lose all its state.
+pub(in crate::deploy) fn check_unreplicated(directory: &Path, node: &str) -> Result<()> {
+    let Some(replica) = replica_directories(directory, node).pop() else {
+        return Ok(());
+    };
+    Err(Error::new(format!(
+        "the node `{node}` is replicated, as {} shows: list its `replicas` in the cluster file; to run it alone again, \
+         back it up, and restore the backup into an empty directory",
+        replica.display()
+    )))
+}
+
 /// Returns the names in a list. A line without its end may be the start of a longer name, so it does not count.
 fn read(path: &Path) -> BTreeSet<String> {
     let text = host::read_to_string(&*host::disk(), path).unwrap_or_default();

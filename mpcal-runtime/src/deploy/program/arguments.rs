@@ -26,7 +26,7 @@ Usage:
   PROGRAM --cluster FILE --restore DIR               Create the nodes' data from a backup
 
 Options:
-  --node NAME          The node to run [default: $MPCAL_NODE, or the host name], or to restore [default: all]
+  --node NAME          The node or replica to run [default: $MPCAL_NODE, or the host name], or to restore [default: all]
   --data DIR           The directory of the logs [default: as in FILE, or else `data`]
   --temporary          Keep the logs of all nodes in a temporary directory, and delete them at the end
   --base-port PORT     The port of the first node [default: 7000]

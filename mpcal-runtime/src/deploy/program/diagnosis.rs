@@ -59,7 +59,7 @@ impl Diagnosis {
             }
         };
         Self {
-            answers: join_all(cluster.nodes.iter().cloned().map(ask)).await,
+            answers: join_all(cluster.nodes.iter().flat_map(NodeSpec::endpoints).map(ask)).await,
             is_deadlocked: false,
         }
     }
@@ -69,7 +69,10 @@ impl Diagnosis {
     }
 
     fn report_of(&self, name: Option<&str>) -> Option<&NodeReport> {
-        self.reports().find(|report| Some(&*report.node) == name)
+        let is_follower =
+            |report: &NodeReport| report.replica.as_ref().is_some_and(|it| !it.is_leader);
+        let of_node = self.reports().filter(|report| Some(&*report.node) == name);
+        of_node.min_by_key(|report| is_follower(report))
     }
 
     fn processes(&self) -> impl Iterator<Item = &ProcessReport> {
@@ -193,7 +196,7 @@ impl Diagnosis {
             for report in self.reports() {
                 let reason = report.not_ready.as_ref();
                 causes.extend(
-                    reason.map(|it| format!("`{}` cannot take requests: {it}", report.node)),
+                    reason.map(|it| format!("`{}` cannot take requests: {it}", report.author().0)),
                 );
             }
         }
@@ -239,7 +242,7 @@ impl Diagnosis {
         let mut lines = Vec::new();
         for report in self.reports() {
             for problem in report.problems.iter().filter(|it| is_wanted(it)) {
-                lines.push(format!("on `{}`, {}", report.node, problem.message));
+                lines.push(format!("on `{}`, {}", report.author().0, problem.message));
             }
         }
         lines
@@ -351,7 +354,7 @@ impl Answer {
     /// Returns the report, unless it is missing or comes from another node.
     fn own_report(&self) -> Option<&NodeReport> {
         let report = self.report.as_ref().ok();
-        report.filter(|report| report.node == self.node.name)
+        report.filter(|report| report.author().0 == self.node.name)
     }
 
     /// Explains why the node has not answered.
@@ -360,9 +363,9 @@ impl Answer {
 
         let NodeSpec { name, address, .. } = &self.node;
         let error = match &self.report {
-            Ok(report) if report.node == *name => return None,
+            Ok(report) if report.author().0 == name => return None,
             Ok(report) => {
-                let other = &report.node;
+                let (other, _) = report.author();
                 return Some(format!(
                     "`{other}` answers at {address}, which this file gives to `{name}`"
                 ));

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use super::arguments::parse_node;
 use super::http::HttpServer;
 use crate::deploy::Member;
-use crate::deploy::cluster::{AnyCluster, file};
+use crate::deploy::cluster::{AnyCluster, NodeSpec, file};
 use crate::deploy::definition::Definition;
 use crate::deploy::error::{Error, Result, list};
 use crate::deploy::node::NodeCore;
@@ -101,7 +101,7 @@ impl NodeOptions {
         self
     }
 
-    /// Sets the name of the node in the cluster file.
+    /// Sets the name of the node in the cluster file, or that of one of its replicas, such as `store.2`.
     pub fn node(mut self, name: impl Into<String>) -> Self {
         self.node = Some(name.into());
         self
@@ -191,14 +191,15 @@ impl Definition {
         let (mut cluster, name) = self.locate(options).await?;
         options.remedies.apply(&mut cluster);
 
-        let position = cluster.position(&name)?;
+        let seat = cluster.seat(&name)?;
+        let endpoint = cluster.nodes[seat.node].endpoint(seat.replica);
         #[cfg(feature = "tls")]
-        {
-            let address = &cluster.nodes[position].address;
-            cluster.settings.mailboxes.check_certificate(address);
-        }
+        cluster
+            .settings
+            .mailboxes
+            .check_certificate(&endpoint.address);
 
-        let http = match options.metrics.or(cluster.nodes[position].metrics) {
+        let http = match options.metrics.or(endpoint.metrics) {
             Some(address) => Some(HttpServer::start(address).await?),
             None => None,
         };
@@ -226,8 +227,9 @@ impl Definition {
                 .clone()
                 .map_or_else(|| own_name(&cluster), Ok)?;
 
-            let position = cluster.position(&name)?;
-            let spec = &mut cluster.nodes[position];
+            let seat = cluster.seat(&name)?;
+            let spec = &mut cluster.nodes[seat.node];
+            *spec = spec.as_seen_by(seat.replica);
             spec.data = options.data.clone().or(spec.data.take());
             return Ok((cluster, name));
         };
@@ -248,7 +250,7 @@ impl Definition {
     }
 }
 
-/// Returns the node's name from `MPCAL_NODE`, or else the node that is named like this machine.
+/// Returns the node's name from `MPCAL_NODE`, or else the node or replica that is named like this machine.
 fn own_name(cluster: &AnyCluster) -> Result<String> {
     if let Some(name) = std::env::var_os("MPCAL_NODE").filter(|name| !name.is_empty()) {
         return Ok(name.to_string_lossy().into_owned());
@@ -264,8 +266,24 @@ fn own_name(cluster: &AnyCluster) -> Result<String> {
             .names()
             .find(|name| name.eq_ignore_ascii_case(wanted))
     };
+    let short_name = |host: &str| {
+        host.split('.')
+            .next()
+            .unwrap_or_default()
+            .to_ascii_lowercase()
+    };
+    let replicas = cluster
+        .nodes
+        .iter()
+        .filter(|node| node.address.is_replicated());
+    let mut replicas = Vec::from_iter(replicas.flat_map(NodeSpec::endpoints));
+    replicas.retain(|replica| short_name(&replica.address.host()) == short_name(host));
+    if let [only] = &replicas[..] {
+        return Ok(only.name.clone());
+    }
+
     named(host).or_else(|| named(host.split('.').next()?)).map(str::to_owned).ok_or_else(|| {
-        let nodes = list(cluster.names());
+        let nodes = list(cluster.nodes.iter().flat_map(NodeSpec::replica_names));
         Error::new(format!(
             "no node is named like this host, `{host}`: pass `--node` or set `MPCAL_NODE` to one of {nodes}"
         ))

@@ -26,6 +26,11 @@ impl Definition {
         }
 
         let spec = &cluster.nodes[cluster.position(&node.spec().name)?];
+        #[cfg(feature = "replicas")]
+        let spec = &node.replica.as_ref().map_or_else(
+            || spec.clone(),
+            |replica| replica.own_part(spec, node.spec()),
+        );
         node.update_peers(&cluster.nodes, &cluster.settings)?;
         tracing::info!("updated the peers from {}", path.display());
 
@@ -62,6 +67,10 @@ fn changed_settings(old: &Settings, new: &Settings) -> Vec<&'static str> {
         ("lost_data", old.tolerates_loss() == new.tolerates_loss()),
         ("shards", old.shards == new.shards),
         ("max_members", old.max_members == new.max_members),
+        (
+            "election_timeout",
+            old.election_timeout == new.election_timeout,
+        ),
         (
             "compatible",
             old.mailboxes.compatible == new.mailboxes.compatible,

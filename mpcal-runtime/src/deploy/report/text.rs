@@ -8,10 +8,23 @@ use crate::deploy::status::describe;
 
 impl Display for NodeReport {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "node `{}` at {}: ", self.node, self.address)?;
-        match &self.not_ready {
-            Some(reason) => writeln!(f, "cannot take requests ({reason})")?,
-            None => writeln!(f, "running")?,
+        let (name, address) = self.author();
+        write!(f, "node `{name}` at {address}: ")?;
+        match (&self.not_ready, &self.replica) {
+            (Some(reason), _) => writeln!(f, "cannot take requests ({reason})")?,
+            (None, None) => writeln!(f, "running")?,
+            (None, Some(replica)) => {
+                let role = if replica.is_leader {
+                    "leads"
+                } else {
+                    "follows"
+                };
+                writeln!(
+                    f,
+                    "{role} in epoch {}, with version {}",
+                    replica.epoch, replica.version
+                )?;
+            }
         }
         for problem in &self.problems {
             writeln!(f, "  problem: {problem}")?;

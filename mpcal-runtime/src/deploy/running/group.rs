@@ -31,7 +31,7 @@ impl Tasks {
 
     async fn join_named(&mut self) -> Result<Counters> {
         let joined = self.join().await;
-        joined.map_err(|error| error.about(format!("node `{}`", self.core.spec().name)))
+        joined.map_err(|error| error.about(format!("node `{}`", self.core.title())))
     }
 }
 

@@ -1,6 +1,7 @@
 //! The typed handles of a started node and of a started cluster.
 
 use std::any::Any;
+use std::collections::BTreeSet;
 use std::future::{Future, ready};
 use std::ops::Deref;
 
@@ -119,7 +120,7 @@ fn tasks<C>(nodes: &mut [RunningNode<C>]) -> Vec<&mut Tasks> {
 impl<C: Any + Send + Sync> RunningCluster<C> {
     pub(in crate::deploy) fn new(cluster: Cluster<C>, nodes: Vec<RunningNode<C>>) -> Self {
         let group = Group {
-            has_remote_peers: nodes.len() < cluster.nodes.len(),
+            has_remote_peers: nodes.len() < cluster.seats().count(),
             ..Group::default()
         };
         Self {
@@ -142,7 +143,7 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
     }
 
     fn position(&self, name: &str) -> Result<usize> {
-        self.cluster.position(name)?;
+        self.cluster.seat(name)?;
         let position = self.nodes.iter().position(|node| node.name() == name);
         position.ok_or_else(|| {
             Error::new(format!(
@@ -169,13 +170,16 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
             .map(|position| self.nodes.remove(position))
     }
 
-    /// Drops the node of the process `id`, which looks like a crash to its peers.
+    /// Drops the node of the process `id`, which looks like a crash to its peers. Of a replicated node, drops the leader.
     /// [`Deployment::restart`](crate::deploy::Deployment::restart) starts it again.
     ///
     /// # Errors
     /// Fails if that node does not run here.
     pub fn kill(&mut self, id: impl Data) -> Result<()> {
-        let position = self.position(self.cluster.node_of(id)?)?;
+        let name = self.cluster.node_of(id)?;
+        let is_leader = |node: &RunningNode<C>| node.core.spec().name == name && node.is_leader();
+        let leader = self.nodes.iter().position(is_leader);
+        let position = leader.map_or_else(|| self.position(name), Ok)?;
         drop(self.nodes.remove(position));
         Ok(())
     }
@@ -198,10 +202,13 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
     /// Returns the handles of all instances of one process declaration. `H` is its generated handle type.
     #[must_use]
     pub fn processes<H: ProcessHandle<Constants = C>>(&self) -> Vec<H> {
-        self.nodes
+        // All replicas of a node have handles for the same processes.
+        let mut seen = BTreeSet::new();
+        let nodes = self
+            .nodes
             .iter()
-            .flat_map(|node| node.processes())
-            .collect()
+            .filter(|node| seen.insert(node.core.index));
+        nodes.flat_map(|node| node.processes()).collect()
     }
 
     /// Waits until all archetypes have ended, and returns the sum of their statistics.

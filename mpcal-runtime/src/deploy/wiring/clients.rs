@@ -10,6 +10,8 @@ use super::{Bindings, Erased, Mode, NodeWiring, Parameter, Start, Usage};
 use crate::deploy::error::{Error, Result};
 use crate::deploy::node::{CAPACITY, NodeCore};
 use crate::deploy::plan::Plan;
+#[cfg(feature = "replicas")]
+use crate::deploy::replica;
 #[cfg(feature = "deploy")]
 use crate::host::Boxed;
 use crate::resource::{Backlog, Durable, InputSender, OutputReceiver, input};
@@ -138,8 +140,11 @@ impl Usage {
 
     /// Returns `true` if the parameter cannot share a client handle with the binding `partner`.
     fn is_alone(&self, node: &NodeWiring<'_>, partner: &str) -> bool {
-        let is_on_console =
-            matches!(&node.mode, Mode::Start(start) if self.console(start).is_some());
+        let start = match &node.mode {
+            Mode::Start(start) => Some(start),
+            Mode::Survey(_) => node.front.as_ref(),
+        };
+        let is_on_console = start.is_some_and(|start| self.console(start).is_some());
         let Bindings {
             binders, unpaired, ..
         } = node.bindings;
@@ -221,13 +226,20 @@ impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
         );
         let has_open_count = self.has_open_count;
         let survey = |usage: &Usage, plan: &mut Plan| usage.survey_client(plan, has_open_count);
-        self.parameter.bind(
+        self.parameter.outward().bind(
             survey,
             |usage @ Usage { target, .. }, start @ Start { core, .. }| {
                 let client = core.shared(&name, || {
                     Ok::<_, Error>(ClientHandle::<R, A>::new(usage.capacity(start)))
                 })?;
-                if has_open_count {
+                #[cfg(feature = "replicas")]
+                replica::relay_calls(
+                    core,
+                    target,
+                    &client,
+                    self.accepted.as_ref().filter(|_| self.is_declared),
+                );
+                if has_open_count && !core.is_front() {
                     usage.store_open_count(core, client.pairings())?;
                 }
 
@@ -257,11 +269,19 @@ impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
     pub fn requests(self) -> Result<Erased<I, R, W>> {
         let name = format!("the requests {}", self.queue_name());
         let survey = |usage: &Usage, plan: &mut Plan| usage.survey_requests(plan);
-        self.parameter.bind(
+        self.parameter.outward().bind(
             survey,
             |usage @ Usage { target, .. }, start @ Start { core, .. }| {
                 let (sender, queue) =
                     core.shared(&name, || Ok::<_, Error>(input::<R>(usage.capacity(start))))?;
+                #[cfg(feature = "replicas")]
+                replica::relay_requests(
+                    core,
+                    target,
+                    &name,
+                    (&sender, &queue),
+                    self.accepted.as_ref().filter(|_| self.is_declared),
+                )?;
                 let limit = target.request_limit(core);
                 let filter = RequestFilter {
                     limit,
@@ -294,6 +314,8 @@ impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
 impl<'p, 'a, I: Data, R: Data, W: Data> Parameter<'p, 'a, I, R, W> {
     /// Continues the description of a parameter that is mapped via `Requests`.
     pub fn for_requests(self) -> RequestParameter<'p, 'a, I, R, W> {
+        #[cfg(feature = "replicas")]
+        self.node.note_opaque_types::<R>();
         RequestParameter {
             parameter: self,
             accepted: None,
@@ -337,29 +359,32 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     /// Binds `Replies` to a queue of this process.
     pub fn replies(self) -> Result<Erased<I, R, W>> {
         let survey = |usage: &Usage, plan: &mut Plan| usage.configurable(plan, &["capacity"]);
-        self.bind(survey, |usage @ Usage { target, .. }, start| {
-            let open = || {
-                let name = format!("the replies of `{}`", usage.own_name());
-                let (queue, receiver) = Backlog::<W>::open(name, usage.capacity(start));
-                if let Some(Console(ports)) = usage.console(start) {
-                    ports.lock().push(Port::Replies {
-                        id: usage.id.clone(),
-                        queue: Box::new(receiver.clone()),
-                    });
-                }
-                (queue, receiver)
-            };
+        self.outward()
+            .bind(survey, |usage @ Usage { target, .. }, start| {
+                let open = || {
+                    let name = format!("the replies of `{}`", usage.own_name());
+                    let (queue, receiver) = Backlog::<W>::open(name, usage.capacity(start));
+                    #[cfg(feature = "replicas")]
+                    replica::relay_replies(start.core, target, &queue, &receiver);
+                    if let Some(Console(ports)) = usage.console(start) {
+                        ports.lock().push(Port::Replies {
+                            id: usage.id.clone(),
+                            queue: Box::new(receiver.clone()),
+                        });
+                    }
+                    (queue, receiver)
+                };
 
-            let kind = format!(
-                "replies of the type {} at {:?} in",
-                type_name::<W>(),
-                usage.keys
-            );
-            let (queue, receiver) = usage.per_process(start.core, &kind, open)?;
-            start
-                .core
-                .provide(target.process, target.parameter, receiver);
-            Ok(adapt(AnyIndex::<_, I>::new(queue)))
-        })
+                let kind = format!(
+                    "replies of the type {} at {:?} in",
+                    type_name::<W>(),
+                    usage.keys
+                );
+                let (queue, receiver) = usage.per_process(start.core, &kind, open)?;
+                start
+                    .core
+                    .provide(target.process, target.parameter, receiver);
+                Ok(adapt(AnyIndex::<_, I>::new(queue)))
+            })
     }
 }

@@ -14,7 +14,7 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         self.usage.target.is_joint = true;
 
         let survey = |usage: &Usage, plan: &mut Plan| usage.configurable(plan, &["capacity"]);
-        self.bind(survey, |usage, Start { core, .. }| {
+        self.outward().bind(survey, |usage, Start { core, .. }| {
             let target = &usage.target;
             let capacity = target.settings(core).capacity.unwrap_or(CAPACITY);
             let name = format!("the events {}", usage.storage_name());
@@ -22,6 +22,8 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
                 Ok::<_, Error>(EventPublisher::<I, W>::new(capacity))
             })?;
 
+            #[cfg(feature = "replicas")]
+            crate::deploy::replica::relay_events::<I, W>(core, target);
             core.provide(target.process, target.parameter, publisher.clone());
             Ok(adapt(publisher))
         })

@@ -82,6 +82,8 @@ impl<A: Archetype> DurableLocals<A> {
         name: &'static str,
         of: fn(&mut A::State) -> &mut T,
     ) -> Result<Self> {
+        #[cfg(feature = "replicas")]
+        process.node.note_schema::<T>();
         if let Some((core, stored_name)) =
             process.storage(format!("{}(_).{name}", self.archetype.name()))?
         {

@@ -170,6 +170,8 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         is_durable: bool,
         in_memory: Option<impl MappingMacro<Index = I, Read = R, Write = W>>,
     ) -> Result<Erased<I, R, W>> {
+        #[cfg(feature = "replicas")]
+        self.node.note_opaque_types::<R>();
         let bindings = self.node.bindings;
         let factory = bindings.services.get(self.usage.target.binding);
         if factory.is_none() {

@@ -11,12 +11,13 @@ use std::str::FromStr;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::dialer::{Dial, Dialer};
-use super::{Listener, Stream, channels};
-use crate::host::{Boxed, sleep, with};
+use super::{Listener, Stream, channels, leader};
+use crate::host::{Boxed, sleep, timeout, with};
 
 /// The time that a connection attempt runs alone before the next address is tried as well.
 const ATTEMPT_DELAY: Duration = Duration::from_millis(100);
@@ -29,7 +30,8 @@ const MAX_NAME: usize = 254;
 
 /// The address of a service: a host name or an IP address, a port, and optionally a [channel](Self::channel).
 ///
-/// The text form is `host:port`, or `host:port/channel`. Parsing does not resolve the name.
+/// The text form is `host:port`, or `host:port/channel`. Parsing does not resolve the name. The address of a
+/// replicated node lists [its replicas](Self::of_replicas), as in `a:7000,b:7000,c:7000`.
 ///
 /// # Examples
 /// ```
@@ -51,6 +53,8 @@ pub struct Address {
 enum Target {
     Socket(SocketAddr),
     Name(Arc<str>, u16),
+    /// At least two addresses without channels.
+    Replicas(Arc<[Address]>),
 }
 
 /// The error for text that is not an [`Address`].
@@ -62,12 +66,57 @@ pub struct AddressError {
 }
 
 impl Address {
+    /// Returns the address of a replicated node, at which a peer reaches the replica that leads.
+    ///
+    /// # Panics
+    /// Panics if there are fewer than two `replicas`, or if one of them is itself a list.
+    #[must_use]
+    pub fn of_replicas(replicas: impl IntoIterator<Item = Self>) -> Self {
+        let replicas: Arc<[_]> = replicas
+            .into_iter()
+            .map(|it| it.without_channel())
+            .collect();
+        let is_flat = replicas.iter().all(|replica| !replica.is_replicated());
+        assert!(
+            replicas.len() >= 2 && is_flat,
+            "a replicated node has several plain addresses, not {replicas:?}"
+        );
+
+        Self {
+            target: Target::Replicas(replicas),
+            channel: None,
+            dialer: Dialer::default(),
+        }
+    }
+
+    /// Returns the addresses of the replicas, or an empty slice unless this is the address of a replicated node.
+    #[must_use]
+    pub fn replicas(&self) -> &[Self] {
+        match &self.target {
+            Target::Replicas(replicas) => replicas,
+            Target::Socket(_) | Target::Name(..) => &[],
+        }
+    }
+
+    pub(crate) fn is_replicated(&self) -> bool {
+        !self.replicas().is_empty()
+    }
+
+    /// Returns the socket addresses that are known without a name service.
+    pub(super) fn literal_sockets(&self) -> Vec<SocketAddr> {
+        let all = self.replicas().iter().chain([self]);
+        all.filter_map(Self::socket_addr).collect()
+    }
+
     /// Returns this address with another port.
     pub(crate) fn with_port(&self, port: u16) -> Self {
         let mut changed = self.clone();
         match &mut changed.target {
             Target::Socket(socket) => socket.set_port(port),
             Target::Name(_, current) => *current = port,
+            Target::Replicas(replicas) => {
+                *replicas = replicas.iter().map(|it| it.with_port(port)).collect()
+            }
         }
         changed
     }
@@ -103,30 +152,32 @@ impl Address {
         self.channel.as_deref()
     }
 
-    /// Returns the host name, or the IP address without brackets.
+    /// Returns the host name, or the IP address without brackets. For a replicated node, that is the first replica's.
     #[must_use]
     pub fn host(&self) -> String {
         match &self.target {
             Target::Socket(socket) => socket.ip().to_string(),
             Target::Name(name, _) => name.to_string(),
+            Target::Replicas(replicas) => replicas[0].host(),
         }
     }
 
-    /// Returns the port.
+    /// Returns the port. For a replicated node, that is the first replica's.
     #[must_use]
     pub fn port(&self) -> u16 {
         match &self.target {
             Target::Socket(socket) => socket.port(),
             Target::Name(_, port) => *port,
+            Target::Replicas(replicas) => replicas[0].port(),
         }
     }
 
-    /// Returns the IP address and the port, or `None` if the host is a name.
+    /// Returns the IP address and the port, or `None` if the host is a name or the node is replicated.
     #[must_use]
     pub fn socket_addr(&self) -> Option<SocketAddr> {
         match &self.target {
             Target::Socket(socket) => Some(*socket),
-            Target::Name(..) => None,
+            Target::Name(..) | Target::Replicas(_) => None,
         }
     }
 
@@ -136,14 +187,15 @@ impl Address {
     /// Fails with [`NotFound`](io::ErrorKind::NotFound) if the name cannot be resolved.
     pub fn resolve(&self) -> Boxed<io::Result<Vec<SocketAddr>>> {
         // A dialer resolves a name once for all its streams, which only need a stand-in.
-        if let (Some(_), Target::Name(_, port)) = (&self.dialer.0, &self.target) {
-            let unspecified = SocketAddr::from(([0; 4], *port));
+        if self.dialer.0.is_some() && self.socket_addr().is_none() {
+            let unspecified = SocketAddr::from(([0; 4], self.port()));
             return Box::pin(async move { Ok(vec![unspecified]) });
         }
 
         let (name, found) = match &self.target {
             Target::Socket(socket) => return Box::pin(std::future::ready(Ok(vec![*socket]))),
             Target::Name(name, port) => (name.clone(), with(|host| host.resolve(name, *port))),
+            Target::Replicas(replicas) => return resolve_all(replicas),
         };
         Box::pin(async move {
             let reason = match found.await {
@@ -223,15 +275,31 @@ impl Address {
             ));
         }
 
-        let header = self.channel.as_deref().map(channels::header).transpose()?;
-        let (mut stream, socket) = match &self.target {
-            Target::Socket(socket) => (Stream::connect(*socket).await?, *socket),
-            Target::Name(..) => self.race(sockets, first).await?,
-        };
+        if let Target::Replicas(replicas) = &self.target {
+            return leader::connect(replicas, self.channel_name().unwrap_or_default()).await;
+        }
+
+        let header = self
+            .channel_name()
+            .map(|name| channels::header(channels::MAGIC, name));
+        let header = header.transpose()?;
+        let (mut stream, socket) = self.dial(sockets, first).await?;
         if let Some(header) = header {
             channels::select(&mut stream, &header).await?;
         }
         Ok((stream, socket))
+    }
+
+    /// Opens a connection to one of `sockets`, which this address has resolved to.
+    pub(super) async fn dial(
+        &self,
+        sockets: Vec<SocketAddr>,
+        first: usize,
+    ) -> io::Result<(Stream, SocketAddr)> {
+        match self.socket_addr() {
+            Some(socket) => Ok((Stream::connect(socket).await?, socket)),
+            None => self.race(sockets, first).await,
+        }
     }
 
     /// Runs staggered connection attempts to the name's addresses, and returns the first that succeeds.
@@ -278,6 +346,23 @@ impl Address {
     }
 }
 
+/// Resolves the addresses of all `replicas`. The name of a lost machine may fail or hang, so any one result suffices.
+fn resolve_all(replicas: &[Address]) -> Boxed<io::Result<Vec<SocketAddr>>> {
+    let queries = Vec::from_iter(replicas.iter().map(Address::resolve));
+    Box::pin(async move {
+        let answers = queries
+            .into_iter()
+            .map(|query| async { timeout(RESOLVE_INTERVAL, query).await? });
+        let (found, mut failed): (Vec<_>, Vec<_>) =
+            join_all(answers).await.into_iter().partition(Result::is_ok);
+
+        match failed.pop().filter(|_| found.is_empty()) {
+            Some(failure) => failure,
+            None => Ok(found.into_iter().flatten().flatten().collect()),
+        }
+    })
+}
+
 impl From<SocketAddr> for Address {
     fn from(socket: SocketAddr) -> Self {
         Self {
@@ -302,6 +387,16 @@ impl FromStr for Address {
         let (target, channel) = text
             .split_once('/')
             .map_or((text, None), |(target, name)| (target, Some(name.into())));
+        if target.contains(',') {
+            let replicas: Vec<_> = target
+                .split(',')
+                .map(|it| it.trim().parse())
+                .collect::<Result<_, _>>()?;
+            return Ok(Self {
+                channel,
+                ..Self::of_replicas(replicas)
+            });
+        }
         if let Ok(socket) = target.parse() {
             return Ok(Self {
                 target: Target::Socket(socket),
@@ -346,6 +441,10 @@ impl fmt::Display for Address {
         match &self.target {
             Target::Socket(socket) => write!(f, "{socket}")?,
             Target::Name(name, port) => write!(f, "{name}:{port}")?,
+            Target::Replicas(replicas) => {
+                let addresses: Vec<_> = replicas.iter().map(Self::to_string).collect();
+                f.write_str(&addresses.join(","))?;
+            }
         }
         self.channel
             .as_ref()

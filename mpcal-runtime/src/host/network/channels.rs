@@ -2,6 +2,9 @@
 //!
 //! A connection begins with a header: the magic bytes, the length of a channel's name in one byte, and the name. The
 //! rest of the connection belongs to that channel's listener, which does its own authentication and encryption.
+//!
+//! The port of a replica outlives the runs of its node. Each run has a *delegate*: channels of its own, which get the
+//! connections that ask for the [leader](super::leader).
 
 use std::any::Any;
 use std::collections::BTreeMap;
@@ -13,14 +16,18 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::sync::Notify;
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::task::{AbortHandle, JoinSet};
 
 use super::pending::{HandshakeStage, PendingHandshakes};
-use super::{Gate, Listener, ListenerKind, Members, Stream, Warnings};
+use super::{Fence, Gate, Listener, ListenerKind, Members, Stream, Warnings};
 use crate::host::{self, sleep, timeout};
 
-const MAGIC: [u8; 4] = *b"MPCH";
+pub(super) const MAGIC: [u8; 4] = *b"MPCH";
+
+/// The magic bytes of a connection that asks for the leader of a replicated node.
+pub(super) const LEADER_MAGIC: [u8; 4] = *b"MPCL";
 
 /// The time that a new connection has to name its channel and to find room in the channel's backlog.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
@@ -60,12 +67,13 @@ pub struct Channels(Arc<Port>);
 struct Port {
     table: Arc<ChannelTable>,
     address: Option<SocketAddr>,
-    task: AbortHandle,
+    /// The task that accepts connections, or `None` for a delegate.
+    task: Option<AbortHandle>,
 }
 
 impl Drop for Port {
     fn drop(&mut self) {
-        self.task.abort();
+        self.task.iter().for_each(AbortHandle::abort);
     }
 }
 
@@ -77,6 +85,12 @@ struct ChannelTable {
     attached: Mutex<Vec<Weak<dyn Any + Send + Sync>>>,
     warnings: Warnings,
     gate: Mutex<Option<Arc<dyn Gate>>>,
+    /// The latest delegate, which may have ended, or `None` unless this is the port of a replica.
+    delegate: Mutex<Option<Weak<Self>>>,
+    /// The fence of a delegate.
+    fence: Option<Arc<dyn Fence>>,
+    /// Notified when the port or its delegate opens a channel.
+    opened: Arc<Notify>,
 }
 
 /// The queue of one channel's connections. It closes when the channel's last listener is dropped.
@@ -92,10 +106,44 @@ impl Channels {
     /// Panics if called outside a tokio runtime.
     #[must_use]
     pub fn new(listener: impl Into<Listener>) -> Self {
-        let listener = listener.into();
-        let table = Arc::<ChannelTable>::default();
+        Self::serve(listener.into(), ChannelTable::default())
+    }
+
+    /// Creates the port of a replica, which holds the connections for the leader until it has a delegate.
+    #[cfg(feature = "replicas")]
+    pub(crate) fn of_replica(listener: Listener) -> Self {
+        let table = ChannelTable {
+            delegate: Mutex::new(Some(Weak::new())),
+            ..ChannelTable::default()
+        };
+        Self::serve(listener, table)
+    }
+
+    /// Returns new channels that get the connections for the leader, for as long as `fence` confirms that.
+    #[cfg(feature = "replicas")]
+    pub(crate) fn delegate(&self, fence: Arc<dyn Fence>) -> Self {
+        let table = Arc::new(ChannelTable {
+            fence: Some(fence),
+            opened: self.0.table.opened.clone(),
+            ..ChannelTable::default()
+        });
+        *self.0.table.delegate.lock() = Some(Arc::downgrade(&table));
+
+        Self(Arc::new(Port {
+            table,
+            address: self.0.address,
+            task: None,
+        }))
+    }
+
+    pub(super) fn fence(&self) -> Option<Arc<dyn Fence>> {
+        self.0.table.fence.clone()
+    }
+
+    fn serve(listener: Listener, table: ChannelTable) -> Self {
+        let table = Arc::new(table);
         let address = listener.local_addr().ok();
-        let task = host::spawn(table.clone().serve(listener));
+        let task = Some(host::spawn(table.clone().serve(listener)));
         Self(Arc::new(Port {
             table,
             address,
@@ -145,6 +193,7 @@ impl Channels {
             );
             receiver
         });
+        self.0.table.opened.notify_waiters();
         Listener(ListenerKind::Channel(ChannelListener {
             port: self.0.clone(),
             name: name.into(),
@@ -184,12 +233,8 @@ impl ChannelTable {
                     }
                 };
                 while tasks.try_join_next().is_some() {}
-                let is_member = self
-                    .members
-                    .lock()
-                    .iter()
-                    .filter_map(Weak::upgrade)
-                    .any(|m| m.recognizes(from.ip()));
+                let is_member =
+                    self.recognizes(from) || self.delegate().is_some_and(|it| it.recognizes(from));
                 let this = self.clone();
                 let stage = HandshakeStage::default();
                 let reached = stage.clone();
@@ -211,6 +256,47 @@ impl ChannelTable {
         })
     }
 
+    fn recognizes(&self, from: SocketAddr) -> bool {
+        let all = self.members.lock();
+        all.iter()
+            .filter_map(Weak::upgrade)
+            .any(|members| members.recognizes(from.ip()))
+    }
+
+    fn delegate(&self) -> Option<Arc<Self>> {
+        self.delegate.lock().as_ref()?.upgrade()
+    }
+
+    /// Returns the backlog of the channel `name`, if that is open.
+    fn backlog(&self, name: &[u8]) -> Option<Sender<Incoming>> {
+        let backlogs = self.backlogs.lock();
+        let sender = &backlogs.get(name)?.sender;
+        (!sender.is_closed()).then(|| sender.clone())
+    }
+
+    /// Waits until this replica leads and has opened the channel `name`, and returns its backlog. A node without replicas
+    /// always leads, so that its peers can get their new cluster file before it does.
+    async fn backlog_of_leader(&self, name: &[u8]) -> Sender<Incoming> {
+        loop {
+            let opened = self.opened.notified();
+            let is_replica = self.delegate.lock().is_some();
+            let open = match self.delegate() {
+                Some(delegate) => delegate
+                    .backlog(name)
+                    .map(|backlog| (backlog, delegate.fence.clone())),
+                None if is_replica => None,
+                None => self.backlog(name).map(|backlog| (backlog, None)),
+            };
+
+            match open {
+                Some((backlog, None)) => return backlog,
+                Some((backlog, Some(fence))) if fence.confirm().await => return backlog,
+                Some(_) | None => {}
+            }
+            opened.await;
+        }
+    }
+
     /// Reads a connection's header, and appends the connection to its channel's backlog.
     async fn route(
         &self,
@@ -221,7 +307,7 @@ impl ChannelTable {
         let mut start = [0; MAGIC.len() + 1];
         stream.read_exact(&mut start).await?;
         let [magic @ .., length] = start;
-        if magic != MAGIC {
+        if magic != MAGIC && magic != LEADER_MAGIC {
             let message = "the peer does not speak this port's protocol: check its address";
             return Err(io::Error::new(io::ErrorKind::InvalidData, message));
         }
@@ -232,12 +318,29 @@ impl ChannelTable {
             let message = format!("channel `{}` is not open", name.escape_ascii());
             io::Error::new(io::ErrorKind::ConnectionRefused, message)
         };
-        let sender = self
-            .backlogs
-            .lock()
-            .get(&name)
-            .map(|backlog| backlog.sender.clone())
-            .ok_or_else(closed)?;
+        let sender = match self.backlog(&name) {
+            _ if magic == LEADER_MAGIC => {
+                stage.mark_hello_received();
+                // The peer sends nothing meanwhile, and closes the connection once another replica has answered.
+                let sender = tokio::select! {
+                    biased;
+                    _ = stream.read_u8() => return Err(closed()),
+                    sender = self.backlog_of_leader(&name) => sender,
+                };
+                select(&mut stream, &[1]).await?;
+                sender
+            }
+            Some(sender) => sender,
+            None if self
+                .delegate()
+                .is_some_and(|it| it.backlog(&name).is_some()) =>
+            {
+                let message =
+                    "the peer has the address of only this replica: give it those of all replicas";
+                return Err(io::Error::new(io::ErrorKind::InvalidData, message));
+            }
+            None => return Err(closed()),
+        };
         stage.mark_hello_received();
         sender.send((stream, from)).await.map_err(|_| closed())
     }
@@ -286,13 +389,13 @@ impl ChannelListener {
 }
 
 /// Returns the header that selects the channel `name`.
-pub(super) fn header(name: &str) -> io::Result<Vec<u8>> {
+pub(super) fn header(magic: [u8; 4], name: &str) -> io::Result<Vec<u8>> {
     let length = u8::try_from(name.len()).map_err(|_| {
         let message =
             format!("the channel name `{name}` is longer than 255 bytes: choose a shorter one");
         io::Error::new(io::ErrorKind::InvalidInput, message)
     })?;
-    Ok([&MAGIC[..], &[length], name.as_bytes()].concat())
+    Ok([&magic[..], &[length], name.as_bytes()].concat())
 }
 
 /// Sends a channel's header on a new connection.

@@ -32,6 +32,12 @@ pub(crate) trait Gate: Send + Sync {
     fn report_old_copy(&self, evidence: String);
 }
 
+/// The proof that a replica still leads its node.
+pub(crate) trait Fence: Send + Sync {
+    /// Returns `true` if no other replica had taken over when the future was first polled.
+    fn confirm(&self) -> Boxed<bool>;
+}
+
 pub(crate) type Admission = io::Result<Option<Arc<PeerPosition>>>;
 
 /// The highest log position that one run of a peer has reported.
@@ -41,14 +47,34 @@ pub(crate) struct PeerPosition {
     is_addressed: AtomicBool,
     /// The notifier of the task that stores the positions of all peers.
     advanced: Arc<Notify>,
+    pub(crate) is_replicated: bool,
+    /// `true` once another replica of the peer has been admitted.
+    is_superseded: AtomicBool,
+    superseded: Notify,
 }
 
 impl PeerPosition {
-    pub(crate) fn new(advanced: Arc<Notify>) -> Self {
+    pub(crate) fn new(advanced: Arc<Notify>, is_replicated: bool) -> Self {
         Self {
             position: AtomicU64::new(0),
             is_addressed: AtomicBool::new(false),
             advanced,
+            is_replicated,
+            is_superseded: AtomicBool::new(false),
+            superseded: Notify::new(),
+        }
+    }
+
+    /// Ends the connections to this run. A frozen leader would otherwise keep them until its heartbeats are missed.
+    pub(crate) fn supersede(&self) {
+        self.is_superseded.store(true, Ordering::SeqCst);
+        self.superseded.notify_waiters();
+    }
+
+    pub(crate) async fn superseded(&self) {
+        let superseded = self.superseded.notified();
+        if !self.is_superseded.load(Ordering::SeqCst) {
+            superseded.await;
         }
     }
 

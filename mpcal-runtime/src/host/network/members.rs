@@ -33,7 +33,7 @@ impl Members {
         for address in addresses {
             let sockets = before
                 .remove(&address)
-                .unwrap_or_else(|| address.socket_addr().into_iter().collect());
+                .unwrap_or_else(|| address.literal_sockets());
             resolved.insert(address, sockets);
         }
         self.request_refresh(&resolved);

@@ -177,6 +177,14 @@ impl<T: Data> InputSender<T> {
     }
 }
 
+#[cfg(feature = "replicas")]
+impl<T: Data> Input<T> {
+    /// Waits for the next value, and takes it outside a critical section.
+    pub(crate) async fn take(&self) -> T {
+        self.0.take().await
+    }
+}
+
 impl<T: Data> OutputReceiver<T> {
     /// Receives the next value, waiting until one is available.
     ///

@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, mpsc, oneshot};
-use tokio::task::JoinSet;
+use tokio::task::{AbortHandle, JoinSet};
 
 use self::session::Role;
 use super::mailbox::{Control, MailboxConfig};
@@ -27,11 +27,13 @@ struct OpenRequest {
     reply: oneshot::Sender<io::Result<Stream>>,
 }
 
+/// The request queue of an outbound tunnel, which closes when the tunnel breaks, and the tunnel's task.
+type Outbound = (mpsc::UnboundedSender<OpenRequest>, AbortHandle);
+
 /// The tunnels of one node. Dropping the value closes them.
 pub(crate) struct Tunnels {
     config: MailboxConfig,
-    /// The request queue of each outbound tunnel. A queue closes when its tunnel breaks.
-    outbound: Mutex<BTreeMap<Address, mpsc::UnboundedSender<OpenRequest>>>,
+    outbound: Mutex<BTreeMap<Address, Outbound>>,
     tasks: Mutex<JoinSet<()>>,
     warnings: Arc<Warnings>,
 }
@@ -80,7 +82,14 @@ impl Tunnels {
         })
     }
 
-    fn start(&self, node: &Address) -> mpsc::UnboundedSender<OpenRequest> {
+    /// Breaks the tunnel to `node`, which may lead to a replica that no longer leads it.
+    pub(crate) fn reset(&self, node: &Address) {
+        if let Some((_, task)) = self.outbound.lock().remove(node) {
+            task.abort();
+        }
+    }
+
+    fn start(&self, node: &Address) -> Outbound {
         let (sender, requests) = mpsc::unbounded_channel();
         let task = connect(
             node.clone(),
@@ -91,16 +100,15 @@ impl Tunnels {
 
         let mut tasks = self.tasks.lock();
         while tasks.try_join_next().is_some() {}
-        tasks.spawn(host::boxed_task(task));
-        sender
+        (sender, tasks.spawn(host::boxed_task(task)))
     }
 }
 
 impl Dial for Tunnels {
     fn dial(&self, node: Address, channel: String) -> Boxed<io::Result<Stream>> {
         let mut outbound = self.outbound.lock();
-        outbound.retain(|_, requests| !requests.is_closed());
-        let requests = outbound
+        outbound.retain(|_, (requests, _)| !requests.is_closed());
+        let (requests, _) = outbound
             .entry(node)
             .or_insert_with_key(|node| self.start(node));
 

@@ -20,6 +20,11 @@ const PASS_COUNT: usize = 256;
 /// The depth at which tracing gives up, as it must for an enum whose first variant contains itself.
 const MAX_DEPTH: usize = 24;
 
+thread_local! {
+    /// `true` while this thread traces the human-readable form of a type.
+    static IS_READABLE: Cell<bool> = const { Cell::new(false) };
+}
+
 /// The kinds of values, each of which has one encoding. Their order is part of the log format.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 enum Kind {
@@ -70,6 +75,15 @@ impl Outline {
     /// Traces the type `T`.
     pub(crate) fn of<T: DeserializeOwned>() -> Self {
         Self::trace(|tracer| drop(T::deserialize(tracer)))
+    }
+
+    /// Traces the human-readable form of `T`, which includes the Rust types of its opaque values.
+    #[cfg(feature = "replicas")]
+    pub(crate) fn of_readable<T: DeserializeOwned>() -> Self {
+        IS_READABLE.set(true);
+        let outline = Self::of::<T>();
+        IS_READABLE.set(false);
+        outline
     }
 
     fn trace(deserialize: fn(Tracer<'_>)) -> Self {
@@ -309,7 +323,7 @@ impl<'de> Deserializer<'de> for Tracer<'_> {
     }
 
     fn is_human_readable(&self) -> bool {
-        false
+        IS_READABLE.get()
     }
 
     serde::forward_to_deserialize_any! { identifier ignored_any }

@@ -264,6 +264,14 @@ impl<'n> Connection<'n> {
             number.map(|number| ReceiveHalf::new(session, number, window, ack_threshold, &points));
         let theirs = handshake.resume(points).await?;
 
+        // The peer has admitted this connection by now. If this replica still leads, any successor is admitted later, which
+        // closes this connection. No message of this run can then follow one of a later run.
+        if let Some(fence) = &endpoint.versions.fence
+            && !fence.confirm().await
+        {
+            return Err(io::ErrorKind::ConnectionAborted.into());
+        }
+
         // A caller without the peer's address may be a copy of the peer, which must not stop this node.
         let is_credible = handshake.role == ConnectionRole::Connects
             || peer_position
@@ -340,11 +348,20 @@ impl<'n> Connection<'n> {
 
     /// Serves the connection until it fails, and returns the error.
     pub(super) async fn run(&mut self) -> io::Error {
-        poll_fn(|cx| match self.poll_io(cx) {
+        let replica = self.peer_position.clone().filter(|peer| peer.is_replicated);
+        let served = poll_fn(|cx| match self.poll_io(cx) {
             Ok(()) => Poll::Pending,
             Err(error) => Poll::Ready(error),
-        })
-        .await
+        });
+
+        let Some(replica) = replica else {
+            return served.await;
+        };
+        tokio::select! {
+            biased;
+            () = replica.superseded() => io::ErrorKind::ConnectionAborted.into(),
+            error = served => error,
+        }
     }
 
     /// Performs all reads, writes, acknowledgements and heartbeats that are possible without blocking.

@@ -45,6 +45,8 @@ pub(crate) struct Control {
     heartbeat_timer: Sleep,
     /// The number of heartbeats that this node has sent since it last received a frame.
     unanswered_count: u32,
+    /// The replica that has answered, if this node has connected to a replicated one.
+    pub(crate) replica: Option<Address>,
 }
 
 impl Control {
@@ -89,8 +91,10 @@ impl Control {
     ) -> io::Result<Self> {
         let connected = timeout(config.handshake_timeout, async {
             let stream = stream.await?;
+            let replica = stream.replica();
             let halves = transport::connect(stream, to, config).await?;
-            Self::authenticate(halves, to.channel_name(), config, None).await
+            let control = Self::authenticate(halves, to.channel_name(), config, None).await?;
+            Ok(Self { replica, ..control })
         });
         connected.await?
     }
@@ -222,6 +226,7 @@ impl Control {
             heartbeat,
             heartbeat_timer: host::sleep(heartbeat),
             unanswered_count: 0,
+            replica: None,
         })
     }
 

@@ -217,6 +217,7 @@ impl MailboxSettings {
         }
 
         self.upgrades.gate = self.listener.as_ref().and_then(Listener::gate);
+        self.upgrades.fence = self.listener.as_ref().and_then(Listener::fence);
         let port = self.listener.as_ref().and_then(Listener::port);
 
         let mailboxes = self.recover(None)?()?;

@@ -44,6 +44,9 @@ pub(super) async fn connect(
     to: &Address,
     config: &MailboxConfig,
 ) -> io::Result<Transport> {
+    // Each replica has a certificate for its own host.
+    let replica = stream.replica();
+    let to = replica.as_ref().unwrap_or(to);
     let stream = stream.into_link()?;
     #[cfg(feature = "tls")]
     if let Some(tls) = &config.tls {

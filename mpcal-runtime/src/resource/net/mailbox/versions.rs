@@ -12,15 +12,16 @@ use super::schema::{Fingerprint, MessageSchema};
 use super::types::MailboxTypes;
 use super::wire::{self, PeerInfo, decode, encode};
 use crate::base::encoding::{decode_prefix, encode_into};
-use crate::host::Gate;
+use crate::host::{Fence, Gate};
 use crate::wal::Outline;
 
-/// The builder's settings for the handshake: those for rolling upgrades of the model, and the node's gate.
+/// The builder's settings for the handshake: those for rolling upgrades of the model, and the node's gate and fence.
 #[derive(Clone, Default)]
 pub(super) struct UpgradeOptions {
     pub(super) model_name: Option<String>,
     pub(super) accepts_other_versions: bool,
     pub(super) gate: Option<Arc<dyn Gate>>,
+    pub(super) fence: Option<Arc<dyn Fence>>,
     /// The function that traces the type of the messages, if that may be hand-written.
     pub(super) outline: Option<fn() -> Outline>,
 }
@@ -52,6 +53,7 @@ pub(super) struct Versions {
     pub(super) own: VersionInfo,
     pub(super) schema: Option<MessageSchema>,
     pub(super) gate: Option<Arc<dyn Gate>>,
+    pub(super) fence: Option<Arc<dyn Fence>>,
     /// The size in bytes of the largest description that fits in a frame of the handshake.
     max_info: usize,
     types: MailboxTypes,
@@ -84,6 +86,7 @@ impl Versions {
                     .map(|trace| trace()),
             },
             gate: options.gate,
+            fence: options.fence,
             max_info: config
                 .max_frame
                 .min(wire::MAX_HANDSHAKE_FRAME)

@@ -14,7 +14,7 @@ use super::OpenRequest;
 use super::stream::{Event, Packet, StreamState};
 use crate::base::encoding::{decode_prefix, encode};
 use crate::base::shard_name;
-use crate::host::{self, Channels, Stream, Warnings};
+use crate::host::{self, Address, Channels, Stream, Warnings};
 use crate::resource::net::mailbox::Control;
 
 /// The most streams that a peer may have open in one tunnel.
@@ -48,6 +48,8 @@ struct Session {
     pumps: JoinSet<u64>,
     out: UnboundedSender<Packet>,
     last_id: u64,
+    /// The replica at the other end, if this node has connected to a replicated one.
+    replica: Option<Address>,
     warnings: Warnings,
 }
 
@@ -60,6 +62,7 @@ pub(super) async fn run(control: Control, role: Role) -> io::Result<()> {
         pumps: JoinSet::new(),
         out,
         last_id: 0,
+        replica: control.replica.clone(),
         warnings: Warnings::default(),
     };
 
@@ -129,7 +132,7 @@ impl Session {
     fn on_request(&mut self, OpenRequest { channel, reply }: OpenRequest) {
         let id = self.last_id + 1;
         let _ = self.out.send((id, Event::Open, channel.into_bytes()));
-        let _ = reply.send(Ok(self.open(id)));
+        let _ = reply.send(Ok(self.open(id).with_replica(self.replica.clone())));
     }
 
     fn on_frame(&mut self, frame: &[u8]) -> io::Result<()> {

@@ -1,0 +1,47 @@
+//! The rule by which Raft's leader decides whether to run the node.
+//!
+//! Once a new version has stored a value, an old one may be unable to read the log. A version therefore leads only if it was
+//! the last to write, or if a majority of the voters runs it and could take over.
+
+use super::State;
+use super::profile::Profile;
+
+pub(super) enum Candidacy {
+    Claim,
+    /// This voter may lead, unlike this replica.
+    HandOver(u64),
+    Wait,
+}
+
+/// Returns the number of voters without which a group runs no process. A smaller one would not survive the loss of a disk.
+pub(super) fn needed_voter_count(state: &State) -> usize {
+    (state.own.listed.len() / 2 + 1).min(3)
+}
+
+/// Returns the decision of Raft's leader, given the version that has last written to the log.
+pub(super) fn decide(state: &State, stored_version: Option<u64>) -> Candidacy {
+    let voter_count = state.view.voters().count();
+    if voter_count < needed_voter_count(state) {
+        return Candidacy::Wait;
+    }
+
+    let profiles = state
+        .view
+        .voters()
+        .filter_map(|(id, _)| state.profile_of(id));
+    let fit: Vec<&Profile> = profiles.filter(|profile| profile.unfit.is_none()).collect();
+    let may_lead = |profile: &&&Profile| {
+        let supporter_count = fit
+            .iter()
+            .filter(|it| it.version == profile.version)
+            .count();
+        stored_version == Some(profile.version) || 2 * supporter_count > voter_count
+    };
+
+    let eligible = Vec::from_iter(fit.iter().filter(may_lead).map(|profile| profile.id));
+    match eligible.first() {
+        _ if eligible.contains(&state.own.id) => Candidacy::Claim,
+        Some(other) => Candidacy::HandOver(*other),
+        None => Candidacy::Wait,
+    }
+}
