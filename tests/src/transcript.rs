@@ -11,6 +11,9 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+// The tutorial depends on this crate, and `transcript/cargo.sh` finds only the libraries that this one uses.
+use mpcal_raft as _;
+
 use crate::document::{ConsoleCommand, Document};
 use crate::{root, text};
 

@@ -176,10 +176,15 @@ fn code_samples_come_from_compiled_sources() {
 /// Replaces the tutorial's ports, which another program may be using.
 #[cfg(unix)]
 fn with_free_ports(mut document: Document) -> Document {
-    for address in ["127.0.0.1:7100", "127.0.0.1:7101", "127.0.0.1:7102"] {
-        if document.text.contains(address) {
+    for port in 7100..=7104 {
+        let address = format!("127.0.0.1:{port}");
+        if document.text.contains(&address) {
             let free = mpcal_test_support::free_address().to_string();
-            document.text = document.text.replace(address, &free);
+            document.text = document.text.replace(&address, &free);
+
+            // The name of a replica's directory contains its address.
+            let in_path = |address: &str| address.replace(':', "_");
+            document.text = document.text.replace(&in_path(&address), &in_path(&free));
         }
     }
     document
