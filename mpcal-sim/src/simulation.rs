@@ -63,6 +63,7 @@ mod page;
 mod permanent_faults;
 mod plan;
 mod recorder;
+mod replicas;
 mod seeds;
 mod source;
 mod targeted_faults;

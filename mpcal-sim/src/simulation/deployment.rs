@@ -78,6 +78,9 @@ impl Simulation {
     /// Adds the nodes of `cluster`, which run a generated deployment. Use this method instead of
     /// [`deploy`](Self::deploy) to change the cluster's settings, or to put several processes on one node.
     ///
+    /// Each replica of a [replicated](Cluster::replicate) node is a simulated node, with a name such as `store.1`. Observers
+    /// see one node, which crashes at each failover.
+    ///
     /// A node that cannot start, for example because a binding is missing, fails the run.
     pub fn deploy_cluster<M: Deployable>(
         &mut self,
@@ -98,17 +101,29 @@ impl Simulation {
         cluster: &Cluster<M::Constants>,
         spared: &[&str],
     ) -> SimulatedCluster {
-        let all: Vec<_> = cluster.names().collect();
+        let all = Vec::from_iter(cluster.nodes.iter().flat_map(NodeSpec::replica_names));
         assert!(
-            spared.iter().all(|name| all.contains(name)),
+            spared
+                .iter()
+                .all(|name| all.iter().any(|known| known == name)),
             "cannot spare {spared:?}: the nodes are {all:?}"
         );
         self.checks.has_shards |= cluster.settings.shards > 1;
+        for node in cluster
+            .nodes
+            .iter()
+            .filter(|node| !node.address.replicas().is_empty())
+        {
+            let replicas = node.replica_names().into_iter();
+            self.checks
+                .replicas
+                .nodes
+                .extend(replicas.map(|name| (name, node.name.clone())));
+        }
 
         let names = all
             .into_iter()
-            .filter(|name| !spared.contains(name))
-            .map(str::to_owned)
+            .filter(|name| !spared.contains(&name.as_str()))
             .collect();
         let running = Arc::new(watch::Sender::new(BTreeMap::new()));
         let layout = Arc::new((cluster.nodes.clone(), cluster.settings.clone()));
@@ -334,13 +349,24 @@ impl SimulatedCluster {
     }
 }
 
-/// Returns `true` if the disk of the current simulated node has the log of the node `name`.
+/// Returns `true` if the disk of the current simulated node has the log of the node or replica `name`.
 fn has_log<C>(cluster: &Cluster<C>, name: &str) -> bool {
-    let node = cluster.nodes.iter().find(|node| node.name == name);
-    let directory = node.and_then(|node| node.data.as_ref());
-    let directory = directory.unwrap_or(&cluster.settings.data);
-    let log = directory.join(format!("{name}.wal"));
-    host::disk().exists(&log).unwrap_or(false)
+    cluster.nodes.iter().any(|node| {
+        let Some(position) = node.replica_names().iter().position(|it| it == name) else {
+            return false;
+        };
+        let own = node
+            .replicas
+            .get(position)
+            .and_then(|replica| replica.data.as_ref());
+        let directory = own.or(node.data.as_ref()).unwrap_or(&cluster.settings.data);
+
+        let files = host::disk().names(directory).unwrap_or_default();
+        let mut suffixes = files
+            .iter()
+            .filter_map(|file| file.to_str()?.strip_prefix(&node.name));
+        suffixes.any(|suffix| suffix == ".wal" || suffix.starts_with('@'))
+    })
 }
 
 /// Finds the process `id` among the `running` nodes, and returns it with its node.

@@ -16,6 +16,7 @@ use tokio::sync::Notify;
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::{Instant, sleep};
 
+use super::Observe;
 use super::disk::SimulatedDisk;
 use super::network::Incoming;
 use super::targeted_faults::Trigger;
@@ -54,6 +55,14 @@ impl SimulatedHost {
             state,
             ended,
         })
+    }
+
+    /// Passes an event to each observer, with the name under which they see this node.
+    fn notify(&self, notify: impl Fn(&mut dyn Observe, &str)) {
+        if let Some(name) = self.world.observed_name(self.node) {
+            self.world
+                .notify_observers(|observer| notify(observer, &name));
+        }
     }
 
     fn me(&self) -> Arc<Self> {
@@ -151,18 +160,22 @@ impl Host for SimulatedHost {
     fn started(&self, inspect: &dyn Fn() -> Inspection) {
         self.world
             .record(|recorder, at| recorder.step(at, self.world.name(self.node), true, inspect));
-        self.world.observe(inspect, |observer, archetype| {
-            observer.start(self.world.name(self.node), archetype)
-        });
+        if let Some(name) = self.world.observed_name(self.node) {
+            self.world.observe(inspect, |observer, archetype| {
+                observer.start(&name, archetype)
+            });
+        }
     }
 
     fn stepped(&self, inspect: &dyn Fn() -> Inspection) {
         self.world
             .record(|recorder, at| recorder.step(at, self.world.name(self.node), false, inspect));
         self.world.count_step(self.node, inspect);
-        self.world.observe(inspect, |observer, archetype| {
-            observer.step(self.world.name(self.node), archetype)
-        });
+        if let Some(name) = self.world.observed_name(self.node) {
+            self.world.observe(inspect, |observer, archetype| {
+                observer.step(&name, archetype)
+            });
+        }
         self.world.check_invariants();
     }
 
@@ -172,20 +185,21 @@ impl Host for SimulatedHost {
 
     fn committed(&self, effects: &StepEffects) {
         self.world.record(|recorder, _| recorder.effects(effects));
-        self.world
-            .notify_observers(|observer| observer.effects(self.world.name(self.node), effects));
+        self.notify(|observer, name| observer.effects(name, effects));
     }
 
     fn flushed(&self, last: LogPosition) {
         if !self.has_ended() {
-            self.world
-                .notify_observers(|observer| observer.flush(self.world.name(self.node), last));
+            self.notify(|observer, name| observer.flush(name, last));
         }
     }
 
     fn recovered(&self, last: LogPosition) {
-        self.world
-            .notify_observers(|observer| observer.recover(self.world.name(self.node), last));
+        self.notify(|observer, name| observer.recover(name, last));
+    }
+
+    fn leads(&self, epoch: u64) {
+        self.world.take_over(self.node, epoch);
     }
 
     fn run_apart(&self, _: &str, work: Boxed<()>) -> io::Result<()> {

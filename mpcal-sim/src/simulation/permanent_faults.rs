@@ -143,7 +143,9 @@ impl World {
     fn replace_disk(&self, node: NodeId) {
         self.update_faults(node, |active| active.crashes += 1);
         self.disk(node).erase();
-        self.notify_observers(|observer| observer.lose_disk(self.name(node)));
+        if !self.is_replica(node) {
+            self.notify_observers(|observer| observer.lose_disk(self.name(node)));
+        }
 
         let world = self.clone();
         tokio::spawn(async move {

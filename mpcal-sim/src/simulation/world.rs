@@ -29,6 +29,7 @@ use super::host::SimulatedHost;
 use super::network::Network;
 use super::permanent_faults::PermanentFaults;
 use super::recorder::Recorder;
+use super::replicas::Replicas;
 use super::targeted_faults::TargetedFaults;
 use super::trace::Trace;
 use super::{Failure, Observe, catch_panic, panic_message};
@@ -57,6 +58,7 @@ pub(super) struct Checks {
     pub(super) recorder: Option<Arc<Mutex<Recorder>>>,
     /// `true` if a deployed cluster has several shards, of which observers see only the first.
     pub(super) has_shards: bool,
+    pub(super) replicas: Replicas,
 }
 
 impl Checks {
@@ -124,6 +126,7 @@ struct WorldState {
     targeted_faults: Mutex<TargetedFaults>,
     permanent_faults: Mutex<PermanentFaults>,
     checks: Mutex<Checks>,
+    replicas: Mutex<Replicas>,
     trace: Mutex<Trace>,
     recorder: Option<Arc<Mutex<Recorder>>>,
     failure: Mutex<Option<Failure>>,
@@ -176,7 +179,7 @@ impl World {
     pub(super) fn new(
         mut seeds: Rng,
         nodes: Vec<SimulatedNode>,
-        checks: Checks,
+        mut checks: Checks,
         trace: Trace,
     ) -> Self {
         let chance = RandomStreams {
@@ -202,6 +205,7 @@ impl World {
             sockets: Sockets::default(),
             targeted_faults: Mutex::new(TargetedFaults::new(seeds.fork())),
             permanent_faults: Mutex::default(),
+            replicas: Mutex::new(std::mem::take(&mut checks.replicas)),
             checks: Mutex::new(checks),
             trace: Mutex::new(trace),
             failure: Mutex::default(),
@@ -318,6 +322,10 @@ impl World {
 
     pub(super) fn permanent_faults(&self) -> MutexGuard<'_, PermanentFaults> {
         self.0.permanent_faults.lock()
+    }
+
+    pub(super) fn replicas(&self) -> MutexGuard<'_, Replicas> {
+        self.0.replicas.lock()
     }
 
     pub(super) fn nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
@@ -494,7 +502,7 @@ impl World {
     /// Selects the program that `node` runs from its next start on. `version` counts the node's programs from 1.
     pub(super) fn install(&self, node: NodeId, version: usize) {
         self.0.nodes[node.0].state.lock().program = version - 1;
-        self.notify_observers(|observer| observer.upgrade(self.name(node)));
+        self.notify_observers(|observer| observer.upgrade(&self.logical_name(node)));
     }
 
     /// Returns the final result of a run. `workload` is the result that the test's own code returned.
@@ -558,7 +566,7 @@ impl World {
         match (before.crashes, now.crashes) {
             (0, 1..) => {
                 self.kill(node);
-                self.notify_observers(|observer| observer.crash(self.name(node)));
+                self.notify_of_crash(node);
             }
             (1.., 0) => self.start_node(node),
             _ => {}
