@@ -682,6 +682,10 @@ impl Wal {
         if !self.0.has_refused.load(Ordering::Acquire) {
             self.append_deferred();
         }
+        // Some output may have a ticket for which nobody waits yet.
+        if self.is_replicated() {
+            self.0.request_round(self.0.ticket().ticket);
+        }
         self.0.usable.store(false, Ordering::Release);
         self.0.pending.lock().closed = true;
         self.0.work.notify_one();

@@ -43,7 +43,9 @@ use self::protocol::{CHANNEL, Refusal};
 pub(super) use self::record::NodeRecord;
 use self::table::{Records, Table};
 use self::verdict::describe_loss;
-pub(super) use self::volumes::{check_owner, check_unreplicated, has_log, replica_directories};
+pub(super) use self::volumes::{
+    check_owner, check_unreplicated, has_entered, has_log, replica_directories,
+};
 use super::cluster::NodeSpec;
 use super::error::{Error, Result};
 use super::membership::Disks;

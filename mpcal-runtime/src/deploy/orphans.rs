@@ -5,6 +5,7 @@
 
 use super::cluster::Settings;
 use super::error::{Error, Result, list};
+use super::identity;
 use super::node::NodeCore;
 use crate::base::shard_name;
 use crate::host::{self, log_warning};
@@ -75,7 +76,14 @@ impl NodeCore {
 
         let disk = host::disk();
         for file in disk.names(self.data()).unwrap_or_default() {
-            let Some(owner) = file.to_str().and_then(|file| file.strip_suffix(".wal")) else {
+            let file = file.to_string_lossy();
+            let replica = file
+                .split_once('@')
+                .filter(|_| identity::has_entered(&self.data().join(&*file)));
+            let Some(owner) = file
+                .strip_suffix(".wal")
+                .or(replica.map(|(owner, _)| owner))
+            else {
                 continue;
             };
             if is_member_name(owner) || self.cluster.nodes.iter().any(|node| node.name == owner) {
@@ -83,8 +91,8 @@ impl NodeCore {
             }
 
             let problem = format!(
-                "no node reads {}/{owner}.wal: a renamed node starts from its initial values, so name it `{owner}` \
-                 again, or move {owner}.wal and {owner}.wal.* away if they are obsolete",
+                "no node reads {}/{file}: a renamed node starts from its initial values, so name it `{owner}` \
+                 again, or move {file} and {file}.* away if they are obsolete",
                 self.data().display()
             );
 

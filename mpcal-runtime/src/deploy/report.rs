@@ -48,6 +48,8 @@ pub(super) struct ReplicaReport {
     pub(super) name: String,
     pub(super) address: String,
     pub(super) is_leader: bool,
+    /// `true` if the replica has the data, and counts towards a majority.
+    pub(super) is_voter: bool,
     /// The number of times that a replica has taken over.
     pub(super) epoch: u64,
     /// The hash of the program's model, constants and types.

@@ -258,7 +258,7 @@ impl Tasks {
 
     /// Waits until the queued messages are handed over, because a receiver may be partitioned or not have started. It
     /// may also be gone for good, so the wait has a time limit. Durable messages are awaited until they are delivered.
-    fn wait_for_absent_peers(&self) -> Boxed<()> {
+    pub(super) fn wait_for_absent_peers(&self) -> Boxed<()> {
         let core = self.core.clone();
         Box::pin(async move {
             let connections = host::timeout(

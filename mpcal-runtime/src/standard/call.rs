@@ -174,12 +174,16 @@ impl<A: Data> Service<A> {
 impl<A> ServiceState<A> {
     /// Calls the closure, and returns the record that the model reads. `fence` is the log of a replicated node.
     async fn call(&self, argument: A, fence: Option<Wal>) -> Value {
-        let is_queued = self.permits.available_permits() == 0;
-        let _permit = self
-            .permits
-            .acquire()
-            .await
-            .expect("the semaphore is never closed");
+        let free_permit = self.permits.try_acquire();
+        let is_queued = free_permit.is_err();
+        let _permit = match free_permit {
+            Ok(permit) => permit,
+            Err(_) => self
+                .permits
+                .acquire()
+                .await
+                .expect("the semaphore is never closed"),
+        };
 
         // The step's ticket may be as old as the queue is long, and a successor may have repeated the call since.
         if let Some(wal) = fence.filter(|_| is_queued)

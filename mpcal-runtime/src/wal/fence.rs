@@ -73,7 +73,7 @@ impl WalInner {
         }
     }
 
-    fn request_round(&self, ticket: u64) {
+    pub(super) fn request_round(&self, ticket: u64) {
         let Rounds {
             started, wanted, ..
         } = &self.rounds;

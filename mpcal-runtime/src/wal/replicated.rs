@@ -76,3 +76,6 @@ impl Wal {
         files.sync()
     }
 }
+
+#[cfg(test)]
+mod tests;

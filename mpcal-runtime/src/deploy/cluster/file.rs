@@ -130,7 +130,7 @@ impl NodeTable {
                 if addresses.len() < 2 || addresses.iter().any(Address::is_replicated) {
                     return refuse(
                         replicas.span(),
-                        "list three or five replicas, each with one address",
+                        "list 3 to 9 replicas, each with one address",
                     );
                 }
                 Ok(Address::of_replicas(addresses))

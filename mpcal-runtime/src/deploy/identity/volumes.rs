@@ -93,3 +93,9 @@ fn read(path: &Path) -> BTreeSet<String> {
         .filter_map(|line| Some(line.strip_suffix('\n')?.to_owned()))
         .collect()
 }
+
+/// Returns `true` if `path` is the directory of a replica that has started Raft.
+pub(in crate::deploy) fn has_entered(path: &Path) -> bool {
+    let names = host::disk().names(&path.join("raft"));
+    names.is_ok_and(|names| !names.is_empty())
+}

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::deploy::error::{Error, Result};
+use crate::deploy::identity::has_entered;
 use crate::deploy::node::NodeCore;
 use crate::host::{self, Access, Address};
 use crate::wal::Wal;
@@ -162,11 +163,4 @@ fn hash_file(path: &Path, mut hash: u64) -> io::Result<u64> {
         chunk.clear();
     }
     Ok(hash)
-}
-
-/// Returns `true` if the replica with the directory `path` has started Raft.
-pub(super) fn has_entered(path: &Path) -> bool {
-    host::disk()
-        .names(&path.join("raft"))
-        .is_ok_and(|names| !names.is_empty())
 }

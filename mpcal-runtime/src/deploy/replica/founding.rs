@@ -115,6 +115,7 @@ fn decision(state: &State, own_address: &str, skips_absent: bool) -> Option<Deci
 /// Fails if the data directory shows that the node has state which a new group would lack.
 fn check_founder(front: &NodeCore, directory: &Directory) -> Result<()> {
     backup::check_restore_finished(front)?;
+    front.check_foreign_logs()?;
     let name = &front.spec().name;
     if directory.has_notice() {
         return Err(Error::new(format!(
@@ -127,7 +128,7 @@ fn check_founder(front: &NodeCore, directory: &Directory) -> Result<()> {
     let listed = front.spec().address.replicas().iter();
     let listed = Vec::from_iter(listed.map(|address| directory::path_of(front, address)));
     let mut found = identity::replica_directories(front.data(), name).into_iter();
-    match found.find(|path| !listed.contains(path) && directory::has_entered(path)) {
+    match found.find(|path| !listed.contains(path) && identity::has_entered(path)) {
         None => Ok(()),
         Some(path) => Err(Error::new(format!(
             "no listed replica of `{name}` has data, but {} may: list the earlier addresses again, and change one at a time; to \

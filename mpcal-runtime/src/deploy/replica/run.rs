@@ -4,11 +4,13 @@ use std::any::Any;
 use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use futures_util::future::select;
 use parking_lot::Mutex;
 use tracing::Instrument;
 
@@ -68,7 +70,8 @@ impl Run {
     /// Counts a call, or returns `None` if the run is closing.
     pub(super) fn begin_call(&self) -> Option<OpenCall<'_>> {
         self.call_count.fetch_add(1, Ordering::SeqCst);
-        Some(OpenCall(self)).filter(|_| self.is_serving())
+        let call = OpenCall(self);
+        self.is_serving().then_some(call)
     }
 
     /// Returns the port `name`, which this replica's own front has too.
@@ -119,6 +122,8 @@ pub(super) enum LaunchError {
     Damaged(io::Error),
     /// This program, or its cluster file, does not fit the log.
     Refused(Error),
+    /// The disk has failed.
+    Failed(Error),
 }
 
 /// The owner of a run. Dropping it ends the run as a crash would.
@@ -188,13 +193,19 @@ impl Launcher {
         let path = self.front.log_path();
         let config = self.front.cluster.settings.log.clone();
         let own_tenure = tenure.clone();
-        let opened = host::beside_steps(
-            async move { own_tenure.open_log(&path, &config).await }.in_current_span(),
-        );
-        let wal = opened.await.map_err(|error| match error.kind() {
-            io::ErrorKind::InvalidData => LaunchError::Damaged(error),
-            _ => LaunchError::Refused(Error::from(error).about("cannot open the log")),
-        })?;
+        let open = async move {
+            own_tenure.open_log(&path, &config).await.map_err(|error| {
+                // Only the checksums tell damage from a log that this program cannot read.
+                let is_invalid = error.kind() == io::ErrorKind::InvalidData;
+                let error = Error::from(error).about("cannot open the log");
+                match is_invalid.then(|| own_tenure.verify_files()) {
+                    Some(Ok(())) => LaunchError::Refused(error),
+                    Some(Err(damage)) => LaunchError::Damaged(damage),
+                    None => LaunchError::Failed(error),
+                }
+            })
+        };
+        let wal = host::beside_steps(open.in_current_span()).await?;
 
         self.start(replica, tenure.epoch, wal)
             .await
@@ -240,8 +251,8 @@ impl Launcher {
 }
 
 impl RunOwner {
-    /// Runs the node until `stop`, and shuts it down. Also returns `true` if its processes have terminated by themselves.
-    pub(super) async fn serve(&mut self, stop: &StopHandle) -> Result<(Counters, bool)> {
+    /// Runs the node until `stop` or until its processes have terminated, and shuts it down.
+    pub(super) async fn serve(&mut self, tenure: &Tenure, stop: &StopHandle) -> Result<Counters> {
         let run = &self.run;
         let tasks = self.tasks.as_mut().expect("a launched run has its tasks");
         let joined = tokio::select! {
@@ -255,16 +266,16 @@ impl RunOwner {
         let Some(mut counters) = joined.filter(|_| !run.core.stop.is_stopped()) else {
             run.is_closing.store(true, Ordering::SeqCst);
             finish_calls(|| run.call_count.load(Ordering::SeqCst) == 0).await;
-            return Ok((tasks.shut_down().await?, false));
+            return tasks.shut_down().await;
         };
 
-        // The node is about to tell the failure detectors that it has terminated, which is output.
+        // The failure detectors are about to learn of the termination, after which no successor may run the processes again.
+        // Until then, a successor takes over the undelivered messages.
         run.wal.sync().await?;
-        if !run.wal.confirm().await {
-            return Err(run.core.ended());
-        }
+        select(pin!(stop.stopped()), tasks.wait_for_absent_peers()).await;
+        tenure.finish().await?;
         counters += tasks.run_until(stop.stopped()).await?;
-        Ok((counters, true))
+        Ok(counters)
     }
 
     /// Ends the run, and frees its state in the background.

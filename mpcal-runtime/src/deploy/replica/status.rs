@@ -14,6 +14,12 @@ use crate::deploy::report::{Disclosure, NodeReport, ReplicaReport};
 use crate::health::{GRACE_TIME, Problem, ProblemKind};
 use crate::host;
 
+impl State {
+    fn is_voter(&self) -> bool {
+        self.view.voters().any(|(id, _)| id == self.own.id)
+    }
+}
+
 impl Replica {
     /// Returns the reason why the replica cannot take requests, if there is one. A follower can while it reaches the leader.
     pub(in crate::deploy) fn readiness(&self) -> Result<(), String> {
@@ -100,14 +106,13 @@ impl Replica {
         }
 
         let is_served = state.run.is_some() || state.peers.values().any(|peer| peer.is_serving);
-        let is_voter = state.view.voters().any(|(id, _)| id == state.own.id);
         if !is_served {
             problems.push(Problem::new(
                 ProblemKind::LostQuorum,
                 &state.own.node.1,
                 self.describe_wait(&state),
             ));
-        } else if !is_voter {
+        } else if !state.is_voter() {
             let message = "this replica does not vote yet: it is catching up, or the others do not list its address";
             problems.push(Problem::new(
                 ProblemKind::LaggingReplica,
@@ -141,6 +146,7 @@ impl Replica {
             name: self.name.clone(),
             address: self.address.to_string(),
             is_leader: run.is_some(),
+            is_voter: state.is_voter(),
             epoch: state.epoch.max(state.announced_epoch()),
             version: format!("{:016x}", state.own.version),
         });

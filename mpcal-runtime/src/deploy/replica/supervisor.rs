@@ -6,6 +6,7 @@ use std::future::{Future, pending};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::join;
 use tokio::task::JoinSet;
 use tracing::Instrument;
 
@@ -27,6 +28,9 @@ const FOUNDING_TIME: Duration = Duration::from_secs(2);
 
 /// The time for which a replica stays after the node's end, so that the others learn of it too.
 const LINGER: Duration = Duration::from_millis(500);
+
+/// The time for which a replica does not lead after it has refused the log.
+const UNFIT_TIME: Duration = Duration::from_secs(600);
 
 pub(super) struct Supervisor {
     pub(super) replica: Arc<Replica>,
@@ -91,6 +95,7 @@ impl Supervisor {
             end = group.stopped() => self.conclude(end).map(|()| Counters::default()),
             never = self.observe(&*group) => match never {},
             error = self.all_unfit() => Err(error),
+            never = self.forget_refusals() => match never {},
             outcome = self.take_turns(&group, identity) => outcome,
             never = members::maintain(&self.replica, &*group, &self.settings().mailboxes) => match never {},
         };
@@ -252,6 +257,17 @@ impl Supervisor {
         Error::new(refusal)
     }
 
+    /// Lets an unfit replica try again after a while, because the cause may have been outside its program.
+    async fn forget_refusals(&self) -> Infallible {
+        loop {
+            self.replica
+                .wait_for(|state| state.own.unfit.is_some().then_some(()))
+                .await;
+            host::sleep(UNFIT_TIME).await;
+            self.replica.update(|state| state.own.unfit = None);
+        }
+    }
+
     /// Runs the node whenever it is this replica's turn, until the replica is stopped or the processes have terminated.
     async fn take_turns(
         &self,
@@ -267,7 +283,12 @@ impl Supervisor {
         let mut total = Counters::default();
         while let Some(turn) = self.unless_stopped(self.next_turn(&**group)).await {
             let Some(epoch) = turn else {
-                self.unless_stopped(host::sleep(LINGER)).await;
+                // The leader needs a majority until it has closed its log.
+                let has_closed = self
+                    .replica
+                    .wait_for(|state| state.profiles().all(|it| !it.is_serving).then_some(()));
+                self.unless_stopped(join(has_closed, host::sleep(LINGER)))
+                    .await;
                 break;
             };
 
@@ -445,6 +466,10 @@ impl Supervisor {
                 confirm().await;
                 return Err(self.directory.unusable(&error.to_string()));
             }
+            Some(Err(LaunchError::Failed(error))) => {
+                confirm().await;
+                return Err(error);
+            }
             Some(Err(LaunchError::Refused(error))) => {
                 confirm().await;
                 tracing::error!("this replica cannot lead: {error}");
@@ -454,12 +479,10 @@ impl Supervisor {
             }
         };
 
-        let served = owner.serve(&self.launcher.front.stop).await;
-        match served {
-            Ok((_, true)) => _ = tenure.finish().await,
-            Ok((_, false)) => {}
-            Err(_) => confirm().await,
+        let served = owner.serve(tenure, &self.launcher.front.stop).await;
+        if served.is_err() {
+            confirm().await;
         }
-        served.map(|(counters, _)| counters)
+        served
     }
 }

@@ -251,10 +251,19 @@ impl Address {
     /// The attempts begin at position `first`, modulo the number of addresses. A caller that counts its failures in
     /// `first` gets past an address that accepts connections but belongs to another service.
     pub(crate) async fn connect_from(&self, first: usize) -> io::Result<(Stream, SocketAddr)> {
-        self.connect_resolved(self.resolve().await?, first).await
+        self.connect_resolved(self.candidates().await?, first).await
     }
 
-    /// Connects like [`connect_from`](Self::connect_from), given the result of [`resolve`](Self::resolve).
+    /// Returns the socket addresses for [`connect_resolved`](Self::connect_resolved).
+    pub(crate) async fn candidates(&self) -> io::Result<Vec<SocketAddr>> {
+        // The search for a leader resolves each name apart, so that a lost machine's name delays no other.
+        if self.is_replicated() && self.dialer.0.is_none() {
+            return Ok(Vec::new());
+        }
+        self.resolve().await
+    }
+
+    /// Connects like [`connect_from`](Self::connect_from), given the result of [`candidates`](Self::candidates).
     pub(crate) async fn connect_resolved(
         &self,
         sockets: Vec<SocketAddr>,

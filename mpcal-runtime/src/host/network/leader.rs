@@ -57,3 +57,76 @@ async fn ask(replica: &Address, header: &[u8]) -> io::Result<(Stream, SocketAddr
         )),
     }
 }
+
+#[cfg(all(test, feature = "replicas"))]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+    use crate::MappingMacro;
+    use crate::conformance::commit;
+    use crate::host::{Boxed, Channels, Fence, Listener, timeout};
+    use crate::resource::{MailboxConfig, Mailboxes, Peers};
+
+    /// The time after which a test takes it that something does not happen.
+    const PATIENCE: Duration = Duration::from_millis(300);
+
+    struct FixedFence(bool);
+
+    impl Fence for FixedFence {
+        fn confirm(&self) -> Boxed<bool> {
+            Box::pin(std::future::ready(self.0))
+        }
+    }
+
+    /// Returns the address and the port of a replica, and the delegate of its run.
+    async fn replica(is_leader: bool) -> (Address, Channels, Channels) {
+        let listener = Listener::bind(([127, 0, 0, 1], 0).into()).await.unwrap();
+        let address = listener.local_addr().unwrap().into();
+        let port = Channels::of_replica(listener);
+        let delegate = port.delegate(Arc::new(FixedFence(is_leader)));
+        (address, port, delegate)
+    }
+
+    #[tokio::test]
+    async fn a_deposed_leader_takes_no_connection() {
+        let (deposed, _port, run) = replica(false).await;
+        let _listener = run.listener("net");
+        let (leader, _port, run) = replica(true).await;
+
+        let address = Address::of_replicas([deposed, leader.clone()]).channel("net");
+        assert!(timeout(PATIENCE, address.connect()).await.is_err());
+        let _listener = run.listener("net");
+        assert_eq!(address.connect().await.unwrap().replica(), Some(leader));
+    }
+
+    #[tokio::test]
+    async fn a_deposed_leader_sends_nothing_on_a_new_connection() {
+        for (is_leader, limit) in [(true, 100 * PATIENCE), (false, PATIENCE)] {
+            let (_, _port, run) = replica(is_leader).await;
+            let (receiver_address, receiver_port, _) = replica(true).await;
+            let peers = Peers::new();
+            peers.insert(2_i64, receiver_address.channel("net"));
+
+            let builder = || Mailboxes::<i64, i64>::builder(&MailboxConfig::default());
+            let receiver = builder()
+                .channel(&receiver_port, "net")
+                .local([2])
+                .open()
+                .unwrap();
+            let mut sender = builder()
+                .channel(&run, "net")
+                .local([1])
+                .peers(&peers)
+                .open()
+                .unwrap();
+            commit(|section| sender.write(section, &2, 7))
+                .await
+                .unwrap();
+            assert_eq!(
+                timeout(limit, receiver.receive(&2)).await.is_ok(),
+                is_leader
+            );
+        }
+    }
+}

@@ -15,7 +15,7 @@ use tokio::sync::Notify;
 
 use super::command::Command;
 use super::manifest::{FileChange, FileKind, Manifest, StoredFile};
-use crate::host::{Access, Disk, DiskFile};
+use crate::host::{self, Access, Disk, DiskFile};
 use crate::wal::files::{LogFiles, with_path};
 use crate::wal::read::damaged;
 
@@ -171,17 +171,23 @@ impl LogStore {
         }
     }
 
-    /// Removes the files whose names begin with `prefix`, unless `manifest` needs them.
+    /// Returns the files whose names begin with `prefix`, unless `manifest` needs them.
+    fn unlisted(&self, manifest: &Manifest, prefix: &str) -> io::Result<Vec<PathBuf>> {
+        let mut names = self.disk().names(&self.directory)?;
+        names.retain(|name| {
+            name != MANIFEST && name.as_encoded_bytes().starts_with(prefix.as_bytes())
+        });
+
+        let paths = names.iter().map(|name| self.directory.join(name));
+        Ok(paths
+            .filter(|path| manifest.files().all(|file| self.path(file) != *path))
+            .collect())
+    }
+
     pub(super) fn remove_unlisted(&self, manifest: &Manifest, prefix: &str) -> io::Result<()> {
-        for name in self.disk().names(&self.directory)? {
-            let path = self.directory.join(&name);
-            let is_needed =
-                name == MANIFEST || manifest.files().any(|file| self.path(file) == path);
-            if !is_needed && name.as_encoded_bytes().starts_with(prefix.as_bytes()) {
-                self.files.remove(&path)?;
-            }
-        }
-        Ok(())
+        self.unlisted(manifest, prefix)?
+            .iter()
+            .try_for_each(|path| self.files.remove(path))
     }
 
     /// Returns Raft's records of the applied entries.
@@ -303,7 +309,21 @@ impl LogStore {
         self.write_manifest(&state.manifest)?;
 
         state.has_obsolete_files = false;
-        self.remove_unlisted(&state.manifest, "wal.")
+
+        // Freeing a large file takes many fsyncs, for which no command should wait. A later file may need the name.
+        for path in self.unlisted(&state.manifest, "wal.")? {
+            let obsolete = self
+                .directory
+                .join(format!("obsolete{:016x}", host::unique()?));
+            self.disk()
+                .rename(&path, &obsolete)
+                .map_err(with_path(&path))?;
+
+            // The next start removes what remains.
+            let files = self.files.clone();
+            let _ = host::run_apart("wal-delete", async move { _ = files.remove(&obsolete) });
+        }
+        Ok(())
     }
 
     /// Stores `manifest`, whose files must be synced.

@@ -89,6 +89,11 @@ impl Tenure {
         self.conclude(caught_up.map(|()| self.store.summary().epoch == self.epoch))
     }
 
+    /// Fails unless this replica's files hold exactly what was committed. This blocks.
+    pub(crate) fn verify_files(&self) -> io::Result<()> {
+        self.store.checkpoint()?.write(&mut io::sink())
+    }
+
     /// Records that all processes of the node have terminated.
     pub(crate) async fn finish(&self) -> io::Result<()> {
         self.commit(Action::Finish, &[]).await

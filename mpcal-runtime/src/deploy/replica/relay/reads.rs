@@ -137,12 +137,12 @@ impl Port for ProcessPort {
 }
 
 impl<K: Data, E: Data> EventPort<K, E> {
-    fn cell(&self) -> Result<(Arc<NodeCore>, Arc<EventCell<K, E>>)> {
+    fn cell(&self) -> Result<Arc<EventCell<K, E>>> {
         let core = self.process.core()?;
         let EventPublisher(cell) = core
             .provided(self.process.process, self.parameter)
             .ok_or_else(|| core.ended())?;
-        Ok((core, cell))
+        Ok(cell)
     }
 
     async fn subscribe<T>(
@@ -151,7 +151,8 @@ impl<K: Data, E: Data> EventPort<K, E> {
         names: Option<&[&'static str]>,
         read: fn(&VariableSet) -> Result<T>,
     ) -> Result<(T, Subscription<E>)> {
-        let (core, cell) = self.cell()?;
+        let core = self.process.core()?;
+        let cell = self.cell()?;
         let variables = core.variable_set(self.process.process, names, Some(cell.core()))?;
         core.subscribe(&Arc::downgrade(&cell), &variables, key, read)
             .await
@@ -374,7 +375,7 @@ impl Endpoint {
             .clone()
             .filter(|run| run.is_serving());
         let cell = run.and_then(|run| run.port::<EventPort<K, E>>(&self.port).cell().ok());
-        cell.map_or(0, |(_, cell)| cell.subscriber_count())
+        cell.map_or(0, |cell| cell.subscriber_count())
     }
 }
 

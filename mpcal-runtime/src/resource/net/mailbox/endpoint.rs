@@ -145,7 +145,7 @@ impl Endpoint {
                 "resolving its name timed out: check the DNS server",
             )
         };
-        let sockets = timeout(limit, peer.address.resolve())
+        let sockets = timeout(limit, peer.address.candidates())
             .await
             .map_err(too_slow)??;
         let connecting = peer.address.connect_resolved(sockets, first_address);
