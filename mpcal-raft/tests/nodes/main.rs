@@ -1,0 +1,21 @@
+//! Tests of replicated generated nodes in the simulator. `node_processes` has those with real processes.
+
+mod fencing;
+mod history;
+mod operation;
+mod registers;
+mod schedules;
+
+/// The tutorial's order.
+#[derive(Debug, serde::Serialize, serde::Deserialize)]
+pub struct Order {
+    quantity: i64,
+}
+
+mod orders {
+    mpcal_macros::mpcal!("../tests/benches/services/orders.tla");
+}
+
+mod register {
+    mpcal_macros::mpcal!("tests/models/register.tla");
+}
