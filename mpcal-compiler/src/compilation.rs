@@ -683,6 +683,7 @@ impl Compilation {
                 unoptimized: self.options.unoptimized,
                 deployment: self.deployment,
                 has_crashes: self.crash_count().is_some_and(|count| count > 0),
+                never_restarts: self.never_restarts(),
                 has_environment_steps: self.has_environment_steps() || self.has_guarded_reads(),
             };
             let rust = crate::back::rust::emit(

@@ -123,6 +123,8 @@ pub(crate) struct Flags {
     pub(crate) deployment: bool,
     /// `true` if the model is checked with node crashes.
     pub(crate) has_crashes: bool,
+    /// `true` if the model says `@crashes: 0`, which rules out replicas.
+    pub(crate) never_restarts: bool,
     /// `true` if the checker adds steps for the environment, which a search of generated code leaves out.
     pub(crate) has_environment_steps: bool,
 }

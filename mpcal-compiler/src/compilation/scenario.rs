@@ -50,6 +50,12 @@ impl Compilation {
         })
     }
 
+    /// Returns `true` if the configuration, or else the model, says `@crashes: 0`. The scenario has no influence on that.
+    #[must_use]
+    pub fn never_restarts(&self) -> bool {
+        self.annotated_crashes() == Some(0)
+    }
+
     /// Returns `Some(1)` if a check without node crashes would miss a behaviour that the model is meant to survive.
     fn default_crashes(&self, model: &Model, normal: &Normal) -> Option<u8> {
         let mut restarted_links = Diagnostics::default();

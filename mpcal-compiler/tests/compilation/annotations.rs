@@ -111,3 +111,36 @@ fn a_fixed_word_with_other_punctuation_is_reported() {
         assert_eq!(codes, ["ignored-annotation"; 3], "{attempt}");
     }
 }
+
+#[test]
+fn only_an_explicit_zero_declares_that_no_node_restarts() {
+    let block = "import Requests;
+        archetype A(ref input) { a: await input = 1; }
+        variables budget = 1;
+        process (p = 1) == instance A(ref budget) mapping budget via Requests({1});";
+
+    for (in_model, in_configuration, expected) in [
+        ("", "", false),
+        ("@crashes: 1;", "", false),
+        ("@crashes: 0;", "", true),
+        ("", "@crashes: 0;", true),
+        ("@crashes: 0;", "@crashes: 1;", false),
+    ] {
+        let model = format!(
+            "---- MODULE m ----\nEXTENDS Naturals\n\\* {in_model}\n(* --mpcal M {{ {block} }} *)\n===="
+        );
+        let options = Options {
+            configuration: Some(Source::new("m.cfg", format!("\\* {in_configuration}\n"))),
+            ..Options::default()
+        };
+        let compilation = Compilation::new(Source::new("m.tla", model), &|_| None, options);
+
+        let rust = compilation.rust().expect("the model is valid");
+        assert!(rust.contains("fn wire("));
+        assert_eq!(
+            rust.contains("node.never_restarts();"),
+            expected,
+            "{in_model:?}, {in_configuration:?}"
+        );
+    }
+}

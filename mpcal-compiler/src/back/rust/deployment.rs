@@ -218,6 +218,10 @@ impl Emitter<'_> {
             .map(|instance| self.handle_type(instance, &mut types))
             .collect();
         let records = self.record_list();
+        let never_restarts = self
+            .flags
+            .never_restarts
+            .then(|| quote!(node.never_restarts();));
         let model = &*self.model.name;
         let constants = self.constant_sources(initial::may_run_macros(&instances));
         let ProductionMethods {
@@ -242,6 +246,7 @@ impl Emitter<'_> {
                     constants: &::std::sync::Arc<Constants>,
                     node: &mut rt::wiring::NodeWiring<'_>,
                 ) -> rt::deploy::Result<()> {
+                    #never_restarts
                     #records
                     #wire
                 }
