@@ -52,6 +52,10 @@ pub(super) fn apply(
     let mut outline = ClusterOutline::parse(&file.text, path, &constants)
         .map_err(|error| refuse(error.to_string()))?;
 
+    if compilation.never_restarts() {
+        outline.never_restarts();
+    }
+
     let open_sets = open_sets(&compilation);
     let mut wrapper = Wrapper::default();
     let changed = configure(

@@ -57,6 +57,30 @@ fn the_processes_of_a_node_crash_together() {
 }
 
 #[test]
+fn a_replicated_node_is_one_node_that_may_crash() {
+    let replicated = |configuration| {
+        let project = project(MEMORY, configuration);
+        let file = "election_timeout = '200ms'
+            [[node]]
+            name = 'n'
+            replicas = ['127.0.0.1:7001', '127.0.0.1:7002', { address = '127.0.0.1:7003', data = 'third' }]
+            processes = ['counter', 3]";
+        std::fs::write(project.path("cluster.toml"), file).unwrap();
+        project
+    };
+
+    let verify = format!("{VERIFY} --crashes 1");
+    replicated("INVARIANT RunsTwice").expect(&verify, 1, "NodeCrash({1, 2, 3})");
+    replicated("PROPERTY Lockstep").expect(WITHOUT_CRASHES, 0, PASSED);
+
+    let (code, text) = replicated("\\* @crashes: 0;").run(VERIFY);
+    assert!(
+        code != Some(0) && text.contains("each failover is a crash"),
+        "{text}"
+    );
+}
+
+#[test]
 fn processes_share_a_node_only_if_their_patterns_match_one_inbox() {
     let separate = |model: &str| deployed(project(model, ""), &["1", "2", "3", "9"], "");
 

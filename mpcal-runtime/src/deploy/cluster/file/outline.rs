@@ -91,6 +91,11 @@ impl<'t> ClusterOutline<'t> {
             .extend(ResourceSettings::ALL);
     }
 
+    /// Declares that the model has `@crashes: 0`, so that no node may have replicas.
+    pub fn never_restarts(&mut self) {
+        self.plan.never_restarts = true;
+    }
+
     /// Returns the position of each process's node, or `None` for a process that no node runs.
     ///
     /// # Errors
