@@ -25,6 +25,8 @@ use crate::Config;
 ///
 /// Type `help` for the commands that kill and restart nodes and send requests. Ctrl-C stops the cluster. The exit code
 /// is 1 if a node has failed, and otherwise 0.
+///
+/// A node with `replicas` in the cluster file has a process for each replica, with a name such as `store.2`.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:
@@ -73,6 +75,7 @@ impl Run {
             None => self.build.program(
                 &self.file.expect("clap requires a model or a program"),
                 config,
+                file.as_ref().is_some_and(cluster::File::has_replicas),
                 format,
             )?,
         };

@@ -230,12 +230,73 @@ fn the_flag_overrides_the_data_directory_of_the_cluster_file() {
     assert!(exists("own-a/starts"));
 }
 
+const REPLICATED: &str = "election_timeout = '200ms'
+[[node]]
+name = 'a'
+replicas = ['127.0.0.1:1', '127.0.0.1:2', { address = '127.0.0.1:3', data = 'own-a.3' }]
+[[node]]
+name = 'b'
+address = '127.0.0.1:4'";
+
+#[test]
+fn each_replica_has_a_process_and_a_directory() {
+    let directory = directory(&[("c.toml", REPLICATED)]);
+    let mut run = Session::start(directory.path(), "--program NODE --cluster c.toml");
+    let data = run.expect("data directory: ");
+
+    run.input("kill a\nkill a.2\nstatus\nstart a.2\nsend a.3 1");
+    for line in [
+        "the nodes are a.1, a.2, a.3, b",
+        "a.2  killed    127.0.0.1:2",
+        "a.3  running   127.0.0.1:3",
+        "a.3 | got 1",
+    ] {
+        run.expect(line);
+    }
+    run.input("quit").ends_with(0);
+
+    let start_count = |path: &Path| fs::read_to_string(path.join("starts")).unwrap().len();
+    assert_eq!(start_count(&Path::new(&data).join("a")), 1);
+    assert_eq!(start_count(&Path::new(&data).join("a.2")), 2);
+    assert_eq!(start_count(&directory.path().join("own-a.3")), 1);
+}
+
+#[test]
+fn a_generated_program_has_raft_only_for_replicas() {
+    let cargo = format!(
+        "#!/bin/sh\necho \"building $*\" >&2\necho '{}'\n",
+        serde_json::json!({ "executable": NODE })
+    );
+    for (file, has_raft) in [(REPLICATED, true), ("[[node]]\nname = 'a'", false)] {
+        let directory = directory(&[("cargo", &cargo), ("c.toml", file), ("m.tla", MODEL)]);
+        let executable = fs::Permissions::from_mode(0o755);
+        fs::set_permissions(directory.path().join("cargo"), executable).unwrap();
+
+        let mut run = Session::start(directory.path(), "m.tla --cluster c.toml");
+        let arguments = run.expect("--manifest-path ");
+        run.input("quit").ends_with(0);
+
+        let (root, _) = arguments.split_once("Cargo.toml").unwrap();
+        let read = |name| fs::read_to_string(Path::new(root).join(name)).unwrap();
+        let manifest: toml::Table = read("Cargo.toml").parse().unwrap();
+        assert_eq!(
+            manifest["dependencies"].get("mpcal-raft").is_some(),
+            has_raft
+        );
+        assert_eq!(
+            read("src/main.rs").contains("mpcal_raft::replication()"),
+            has_raft
+        );
+    }
+}
+
 #[test]
 fn mistakes_are_reported_before_any_node_starts() {
     let twice = "[[node]]\nname = 'a'\n[[node]]\nname = 'a'";
     let directory = directory(&[
         ("twice.toml", twice),
         ("empty.toml", ""),
+        ("none.toml", "[[node]]\nname = 'a'\nreplicas = []"),
         ("bad.toml", "[[node]\n"),
         ("m.tla", MODEL),
     ]);
@@ -247,6 +308,10 @@ fn mistakes_are_reported_before_any_node_starts() {
             "twice.toml: two nodes have the name `a`",
         ),
         ("m.tla --cluster empty.toml", "no `[[node]]` table"),
+        (
+            "m.tla --cluster none.toml",
+            "the `replicas` of the node `a`",
+        ),
         ("m.tla --cluster bad.toml", "line 1"),
         ("m.tla --bin x", "`--bin` needs a crate"),
         ("m.tla", "`run` needs cargo"),

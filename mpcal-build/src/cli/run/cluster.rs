@@ -30,13 +30,14 @@ pub(super) struct File {
     nodes: Vec<Entry>,
 }
 
-/// A `[[node]]` table.
+/// A `[[node]]` table, or one of its replicas. Replica 2 of the node `store` has the name `store.2`.
 struct Entry {
     name: String,
     address: Option<String>,
     metrics: Option<String>,
-    /// `true` if the file names a data directory for this node or for all nodes.
+    /// `true` if the file names a data directory for this replica, for its node or for all nodes.
     has_data: bool,
+    is_replica: bool,
 }
 
 impl File {
@@ -49,6 +50,10 @@ impl File {
             nodes: nodes.map_err(|message| path_error(path, message))?,
         })
     }
+
+    pub(super) fn has_replicas(&self) -> bool {
+        self.nodes.iter().any(|entry| entry.is_replica)
+    }
 }
 
 fn parse(text: &str) -> Result<Vec<Entry>, String> {
@@ -59,33 +64,77 @@ fn parse(text: &str) -> Result<Vec<Entry>, String> {
         .get("node")
         .and_then(toml::Value::as_array)
         .filter(|tables| !tables.is_empty());
+
     let mut names = BTreeSet::new();
-    let entry = |table: &toml::Value| {
-        let text = |key| {
-            table
-                .get(key)
-                .and_then(toml::Value::as_str)
-                .map(str::to_owned)
-        };
-        let name = text("name")
+    let mut entries = Vec::new();
+    for table in tables.ok_or("the cluster file has no `[[node]]` table")? {
+        let name = text_at(table, "name")
             .filter(|name| !name.is_empty())
             .ok_or("a `[[node]]` table has no `name`")?;
-        if !names.insert(name.clone()) {
-            return Err(format!("two nodes have the name `{name}`"));
-        }
-        let has_data = table.get("data").or(file.get("data")).is_some();
-        Ok(Entry {
+        let node = Entry {
             name,
-            address: text("address"),
-            metrics: text("metrics"),
-            has_data,
-        })
-    };
-    tables
-        .ok_or("the cluster file has no `[[node]]` table")?
-        .iter()
-        .map(entry)
-        .collect()
+            address: text_at(table, "address"),
+            metrics: text_at(table, "metrics"),
+            has_data: table.get("data").or(file.get("data")).is_some(),
+            is_replica: false,
+        };
+
+        let replicas = node.replicas(table)?;
+        for Entry { name, .. } in [&node].into_iter().chain(&replicas) {
+            if !names.insert(name.clone()) {
+                return Err(format!("two nodes have the name `{name}`"));
+            }
+        }
+        entries.extend(replicas.is_empty().then_some(node));
+        entries.extend(replicas);
+    }
+    Ok(entries)
+}
+
+fn text_at(table: &toml::Value, key: &str) -> Option<String> {
+    table.get(key)?.as_str().map(str::to_owned)
+}
+
+impl Entry {
+    /// Returns the replicas of this node, whose table is `table`. The list is empty unless the node is replicated.
+    fn replicas(&self, table: &toml::Value) -> Result<Vec<Self>, String> {
+        let items = match (table.get("replicas"), &self.address) {
+            (Some(toml::Value::Array(items)), _) if !items.is_empty() => items.clone(),
+            (Some(_), _) => {
+                return Err(format!(
+                    "the `replicas` of the node `{}` must be a list of three or five addresses",
+                    self.name
+                ));
+            }
+            // `--print-cluster` writes the replicas as one address.
+            (None, Some(address)) if address.contains(',') => {
+                address.split(',').map(toml::Value::from).collect()
+            }
+            (None, _) => Vec::new(),
+        };
+
+        let replica = |(position, item): (usize, &toml::Value)| Self {
+            name: format!("{}.{}", self.name, position + 1),
+            address: item
+                .as_str()
+                .map(str::to_owned)
+                .or_else(|| text_at(item, "address")),
+            metrics: text_at(item, "metrics").or_else(|| self.metrics.clone()),
+            has_data: self.has_data || item.get("data").is_some(),
+            is_replica: true,
+        };
+        Ok(items.iter().enumerate().map(replica).collect())
+    }
+
+    /// Returns the name of the entry's directory. The first replica has that of its node, so that it finds the log of a
+    /// node that has run without replicas.
+    fn directory_name(&self) -> String {
+        match self.name.rsplit_once('.').filter(|_| self.is_replica) {
+            Some((node, "1")) => file_name(node),
+            Some((node, number)) => format!("{}.{number}", file_name(node)),
+            None => file_name(&self.name),
+        }
+    }
 }
 
 /// A cluster that is ready to start.
@@ -99,7 +148,7 @@ pub(super) struct Cluster {
     _lock: Option<fs::File>,
 }
 
-/// One node of a cluster.
+/// One node of a cluster, or one replica of a node. Each has an operating-system process.
 pub(super) struct Node {
     pub(super) name: String,
     pub(super) address: String,
@@ -133,7 +182,7 @@ impl Cluster {
             data: data
                 .as_ref()
                 .filter(|_| overrides_data || !entry.has_data)
-                .map(|d| d.join(file_name(&entry.name))),
+                .map(|d| d.join(entry.directory_name())),
             address: entry.address.unwrap_or_default(),
             name: entry.name,
         };

@@ -10,7 +10,8 @@ commands:
                     (add `--set-aside ID` to skip a durable message that makes it fail)
   restart NODE      stop a node if it is running, and start it again
   help              show this list
-  quit              stop all nodes and exit, as Ctrl-C does";
+  quit              stop all nodes and exit, as Ctrl-C does
+for a replicated node, NODE is one of its replicas, such as `store.2`";
 
 /// A parsed command. A node is an index into the cluster's nodes.
 #[derive(Debug, PartialEq, Eq)]

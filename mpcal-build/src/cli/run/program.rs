@@ -10,18 +10,6 @@ use crate::cli::origin::Origin;
 use crate::cli::report::{self, PathError, path_error};
 use crate::cli::{Exit, MessageFormat};
 
-const MAIN: &str = "\
-//! A node with no Rust code of its own. `mpcal-build run` writes and builds this file.
-
-mod model {
-    include!(\"model.rs\");
-}
-
-fn main() -> std::process::ExitCode {
-    model::deployment().in_memory().main()
-}
-";
-
 // The flags that select and build the program. A doc comment here would replace the help text of `run`.
 #[derive(clap::Args)]
 pub(super) struct Build {
@@ -40,11 +28,13 @@ pub(super) struct Build {
 }
 
 impl Build {
-    /// Builds the node program for `model`, and returns its path.
+    /// Builds the node program for `model`, and returns its path. A generated program contains Raft only if the cluster
+    /// `has_replicas`.
     pub(super) fn program(
         &self,
         model: &Path,
         config: &Config,
+        has_replicas: bool,
         format: MessageFormat,
     ) -> Result<PathBuf, Exit> {
         config
@@ -59,7 +49,7 @@ impl Build {
             Some(package) => self.build_package(&package, format),
             None if self.bin.is_some() => Err(path_error(model, "`--bin` needs a crate, but the model is not in one")
                 .with_help("name an executable with `--program FILE`")),
-            None => self.build_generated(model, config, &generate_rust(model, config, format)?, format),
+            None => self.build_generated(model, config, &generate_rust(model, config, format)?, has_replicas, format),
         };
         built.map_err(|error| error.report(format))
     }
@@ -108,16 +98,18 @@ impl Build {
         model: &Path,
         config: &Config,
         rust: &str,
+        has_replicas: bool,
         format: MessageFormat,
     ) -> Result<PathBuf, PathError> {
         let origin = Origin::find(self.mpcal.as_deref())?;
+        // The two programs of a model have separate crates, so that neither build replaces the other.
         let krate = GeneratedCrate::new(
-            "run",
+            if has_replicas { "run-replicas" } else { "run" },
             [model, config.configuration.as_deref().unwrap_or(model)],
             &origin,
         )?;
-        krate.write("Cargo.toml", &manifest(&krate.name, &origin))?;
-        krate.write("src/main.rs", MAIN)?;
+        krate.write("Cargo.toml", &manifest(&krate.name, &origin, has_replicas))?;
+        krate.write("src/main.rs", &main_source(has_replicas))?;
         krate.write("src/model.rs", rust)?;
         let mut build = krate.build_command(format);
         cargo::executables(build.args(self.release.then_some("--release")), "run")?.pop().ok_or_else(|| {
@@ -141,15 +133,42 @@ fn generate_rust(model: &Path, config: &Config, format: MessageFormat) -> Result
         .to_owned())
 }
 
-fn manifest(name: &str, origin: &Origin) -> String {
+fn main_source(has_replicas: bool) -> String {
+    let replicate = if has_replicas {
+        ".replicate(mpcal_raft::replication())"
+    } else {
+        ""
+    };
+    format!(
+        r#"//! A node with no Rust code of its own. `mpcal-build run` writes and builds this file.
+
+mod model {{
+    include!("model.rs");
+}}
+
+fn main() -> std::process::ExitCode {{
+    model::deployment().in_memory(){replicate}.main()
+}}
+"#
+    )
+}
+
+fn manifest(name: &str, origin: &Origin, has_replicas: bool) -> String {
     let runtime = origin.exact_dependency("mpcal-runtime");
+    let raft = if has_replicas {
+        let source = origin.exact_dependency("mpcal-raft");
+        format!("mpcal-raft = {{ {source}, features = [\"replicas\"] }}\n")
+    } else {
+        String::new()
+    };
+
     format!(
         r#"[package]
 name = "{name}"
 edition = "2024"
 
 [dependencies]
-mpcal-runtime = {{ {runtime}, features = ["deploy"] }}
+{raft}mpcal-runtime = {{ {runtime}, features = ["deploy"] }}
 
 [profile.dev]
 debug = "line-tables-only"
