@@ -68,6 +68,7 @@
 
 mod causality;
 mod contradiction;
+mod failovers;
 mod incarnations;
 mod logs;
 mod message_sets;

@@ -10,6 +10,7 @@
 //! process has died.
 //!
 //! Mailboxes and CRDT replicas add [`Cause`]s, [`Merge`]s and [`Digest`]s, which save trace validation from guessing.
+//! Each run of a replicated node has a log of its own, whose [`Epoch`] orders it among the node's runs.
 
 mod file;
 
@@ -18,15 +19,16 @@ use std::collections::HashMap;
 use std::hash::{Hash, Hasher};
 use std::io::{self, Write};
 use std::path::Path;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
 
 use mpcal_values::Schema;
 use mpcal_values::opaque::abbreviating;
 use mpcal_values::steps::{
-    Access, Cause, Digest, Frame, Merge, MessageId, Parameter, ReplicaVersion, Step,
+    Access, Cause, Digest, Epoch, Frame, Merge, MessageId, Parameter, ReplicaVersion, Step,
 };
-use mpcal_values::steps::{CAUSES, DIGEST, MERGE};
+use mpcal_values::steps::{CAUSES, DIGEST, EPOCH, MERGE};
 use parking_lot::Mutex;
 use serde::Serialize;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -35,7 +37,8 @@ use self::file::StepFile;
 use crate::base::encoding::{encode_into, fits_in};
 use crate::value::{Data, Value};
 
-/// The environment variable that names the directory for step logs. Each operating system process writes one file.
+/// The environment variable that names the directory for step logs. Each operating system process writes one file, and
+/// another for each run of a replicated node.
 const DIRECTORY_VARIABLE: &str = "MPCAL_STEP_LOG";
 
 /// The environment variable that, if set, also enables the logging of blocked attempts.
@@ -58,6 +61,8 @@ const BLOCKED_VARIABLE: &str = "MPCAL_STEP_LOG_REFUSALS";
 pub struct StepLog {
     writer: Arc<Mutex<StepLogWriter>>,
     logs_blocked: bool,
+    /// The run of a replicated node to which the processes that this handle declares belong.
+    epoch: Option<Arc<Epoch>>,
 }
 
 #[derive(Debug)]
@@ -92,6 +97,7 @@ impl StepLog {
         Ok(Self {
             writer: Arc::new(Mutex::new(writer)),
             logs_blocked: false,
+            epoch: None,
         })
     }
 
@@ -109,25 +115,43 @@ impl StepLog {
     /// Returns the process-wide log in the directory `MPCAL_STEP_LOG`, or `None` if that environment variable is unset.
     pub(crate) fn from_env() -> Option<Self> {
         static LOG: OnceLock<Option<StepLog>> = OnceLock::new();
-        let open = || {
-            let directory = std::env::var_os(DIRECTORY_VARIABLE)?;
-            let path = Path::new(&directory).join(format!("{}.steps", std::process::id()));
-            match Self::create(&path) {
-                Ok(log) => Some(Self {
-                    logs_blocked: std::env::var_os(BLOCKED_VARIABLE).is_some(),
-                    ..log
-                }),
-                Err(error) => {
-                    let _ = writeln!(
-                        io::stderr(),
-                        "cannot create the step log {}: {error}; no steps will be recorded",
-                        path.display()
-                    );
-                    None
-                }
+        LOG.get_or_init(|| Self::create_from_env("")).clone()
+    }
+
+    /// Returns a new log for one run of a replicated node, or `None` if `MPCAL_STEP_LOG` is unset.
+    pub(crate) fn for_run_from_env() -> Option<Self> {
+        static RUN_COUNT: AtomicU64 = AtomicU64::new(0);
+        let number = RUN_COUNT.fetch_add(1, Ordering::Relaxed) + 1;
+        Self::create_from_env(&format!("-run-{number}"))
+    }
+
+    /// Creates a log in the directory `MPCAL_STEP_LOG`, whose name is the id of this process followed by `suffix`.
+    fn create_from_env(suffix: &str) -> Option<Self> {
+        let directory = std::env::var_os(DIRECTORY_VARIABLE)?;
+        let path = Path::new(&directory).join(format!("{}{suffix}.steps", std::process::id()));
+        match Self::create(&path) {
+            Ok(log) => Some(Self {
+                logs_blocked: std::env::var_os(BLOCKED_VARIABLE).is_some(),
+                ..log
+            }),
+            Err(error) => {
+                let _ = writeln!(
+                    io::stderr(),
+                    "cannot create the step log {}: {error}; no steps will be recorded",
+                    path.display()
+                );
+                None
             }
-        };
-        LOG.get_or_init(open).clone()
+        }
+    }
+
+    /// Marks the processes that use the returned handle as those of the replicated `node` in the epoch `number`.
+    pub(crate) fn in_epoch(self, node: &str, number: u64) -> Self {
+        let node = node.to_owned();
+        Self {
+            epoch: Some(Arc::new(Epoch { node, number })),
+            ..self
+        }
     }
 
     /// Registers the archetype's `ref` parameter `name` in the step log, so that logged reads and writes can refer to
@@ -155,6 +179,9 @@ impl StepLog {
     fn process(&self, archetype: &'static str, process: &Value, is_durable: bool) -> u32 {
         let mut writer = self.writer.lock();
         let archetype = writer.name(archetype);
+        if let Some(epoch) = self.epoch.as_deref() {
+            writer.frame(&(EPOCH, epoch));
+        }
         writer.frame(&Frame::Process(archetype, process.clone(), is_durable));
         writer.processes += 1;
         writer.processes - 1

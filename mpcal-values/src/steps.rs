@@ -3,8 +3,8 @@
 //! A file consists of [`HEAD`] followed by a stream in the LZ4 frame format. The decompressed stream is a sequence of
 //! frames: a 4-byte little-endian length, then that many bytes, which start with a postcard-encoded [`Frame`]. After a
 //! [`Frame::Step`] or [`Frame::Refused`], the remaining bytes are the step's [`Access`]es. A crash may have truncated
-//! the last frames. Since version 5, a frame may instead start with [`CAUSES`], [`MERGE`] or [`DIGEST`], and a [`tail`]
-//! between the head and the stream may hold the last frames.
+//! the last frames. Since version 5, a frame may instead start with [`CAUSES`], [`MERGE`], [`DIGEST`] or [`EPOCH`], and a
+//! [`tail`] between the head and the stream may hold the last frames.
 //!
 //! Values keep the encoding of their Rust types, and the log stores each parameter's [`Schema`] once. This keeps
 //! logging cheap compared with the step itself.
@@ -19,7 +19,9 @@ use serde::de::DeserializeSeed;
 use serde::de::Error as _;
 use serde::{Deserialize, Serialize};
 
-pub use self::causality::{CAUSES, Cause, DIGEST, Digest, MERGE, Merge, MessageId, ReplicaVersion};
+pub use self::causality::{
+    CAUSES, Cause, DIGEST, Digest, EPOCH, Epoch, MERGE, Merge, MessageId, ReplicaVersion,
+};
 use crate::{Data, Schema, Value};
 
 /// The reason why bytes cannot be decoded.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use lz4_flex::frame::{FrameDecoder, FrameEncoder};
 use mpcal_runtime::value::steps::{
-    self, CAUSES, Cause, DIGEST, Digest, Frame, HEAD, MERGE, Merge, Parameter, tail,
+    self, CAUSES, Cause, DIGEST, Digest, EPOCH, Epoch, Frame, HEAD, MERGE, Merge, Parameter, tail,
 };
 use mpcal_runtime::value::{Schema, Value};
 
@@ -26,6 +26,8 @@ pub enum Record {
     Merge(Merge),
     /// A hash of the state of a durable CRDT replica.
     Digest(Digest),
+    /// The run of a replicated node to which the next new process belongs.
+    Epoch(Epoch),
 }
 
 /// A process in a step log: its archetype, its id, and the number of processes that started before it.
@@ -92,6 +94,12 @@ pub fn read(path: &Path) -> Vec<Record> {
         if let [DIGEST, digest @ ..] = frame {
             records.push(Record::Digest(
                 postcard::from_bytes(digest).expect("the digest is valid"),
+            ));
+            continue;
+        }
+        if let [EPOCH, epoch @ ..] = frame {
+            records.push(Record::Epoch(
+                postcard::from_bytes(epoch).expect("the epoch is valid"),
             ));
             continue;
         }
@@ -192,6 +200,7 @@ pub fn write(path: &Path, records: &[Record]) {
                 writer.frame(&Frame::Ended(process), &[]);
             }
             Record::Digest(digest) => writer.frame(&(DIGEST, digest), &[]),
+            Record::Epoch(epoch) => writer.frame(&(EPOCH, epoch), &[]),
             Record::Merge(merge) => {
                 let after = merge.after - std::mem::replace(&mut time, merge.after);
                 writer.frame(&(MERGE, Merge { after, ..*merge }), &[]);

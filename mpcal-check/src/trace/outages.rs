@@ -3,7 +3,7 @@
 //! Each run of a program writes one log file, which declares all its processes. A file thus shows the real placement,
 //! and the restart of a process that takes no step afterwards.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use mpcal_exec::Crashes;
 
@@ -62,19 +62,28 @@ impl<'m> Outages<'m> {
 
         let indices = model.process_indices();
         let mut last_files = BTreeMap::new();
+        let mut replicated_nodes = BTreeMap::<&str, BTreeSet<usize>>::new();
         let mut restarts = Vec::new();
-        for (position, file) in recording.files().into_iter().enumerate() {
+        for (position, (start, file)) in recording.files().into_iter().enumerate() {
             let declared = file
                 .processes
                 .iter()
                 .filter_map(|(archetype, id)| indices.get(&(archetype, id.clone())));
             let mut restarted: Vec<_> = declared.copied().collect();
+
+            // A failover restarts the whole node, whichever of its processes take steps afterwards.
+            if let Some(node) = file.replicated_node.as_deref() {
+                let known = replicated_nodes.entry(node).or_default();
+                known.extend(&restarted);
+                restarted = known.iter().copied().collect();
+            }
+
             restarted.retain(|process| {
                 last_files
                     .insert(*process, position)
                     .is_some_and(|last| last != position)
             });
-            restarts.push((file.start, None, restarted));
+            restarts.push((start, None, restarted));
         }
 
         // A process can also restart within one file, as in a simulation.

@@ -9,10 +9,12 @@ use std::sync::Arc;
 
 use lz4_flex::frame::FrameDecoder;
 use mpcal_values::steps::{
-    Access, CAUSES, Cause, DIGEST, Digest, Frame, HEAD, HEAD_4, MAX_FRAME, MERGE, Merge, Parameter,
-    tail,
+    Access, CAUSES, Cause, DIGEST, Digest, EPOCH, Epoch, Frame, HEAD, HEAD_4, MAX_FRAME, MERGE,
+    Merge, Parameter, tail,
 };
 use mpcal_values::{Schema, Str, Value, opaque};
+
+use super::failovers;
 
 /// The recorded steps of all processes in one run of a system: the input to trace validation.
 #[derive(Clone, Debug, Default)]
@@ -56,6 +58,7 @@ pub struct ProcessLog {
 #[derive(Clone, Debug)]
 pub struct Step {
     /// The time of the step, in nanoseconds since the Unix epoch. For a client operation, this is the return time.
+    /// The late steps of a deposed leader get times just before the first step of its successor.
     pub time: i64,
     /// The invocation time if the step is a client operation, and otherwise `None`.
     ///
@@ -99,8 +102,8 @@ fn opaque_names(accesses: &[Access]) -> Box<[Str]> {
 /// The contents of a log file that all its steps share.
 #[derive(Debug, Default)]
 pub(super) struct LogFile {
-    /// The time of the first step.
-    pub(super) start: i64,
+    /// The name of the replicated node, if all processes of the file belong to one run of it.
+    pub(super) replicated_node: Option<String>,
     /// The archetype and the id of each process, including those without steps.
     pub(super) processes: Vec<(String, Value)>,
     /// The table that is needed to decode accesses. It has the name and the schemas of each archetype parameter.
@@ -178,8 +181,8 @@ impl Step {
 impl Recording {
     /// Parses step logs, given as pairs of a file name for error messages and the file's contents.
     ///
-    /// The logs of a process's successive restarts are concatenated in order of time. A frame that a crash truncated is
-    /// ignored.
+    /// The logs of a process's successive restarts are concatenated in order of time, or of epochs if its node is
+    /// replicated. A frame that a crash truncated is ignored.
     ///
     /// # Errors
     /// Fails if a file is not a step log, has another format version, or is corrupt.
@@ -198,13 +201,16 @@ impl Recording {
         let mut refusals = Vec::new();
         for (name, reader) in files {
             let file = read(reader).map_err(|reason| format!("{name}: {reason}"))?;
-            incarnations.extend(file.processes);
+            incarnations.extend(file.incarnations);
             refusals.extend(file.refusals);
         }
-        incarnations.sort_by_key(|incarnation| incarnation.steps.first().map(|step| step.time));
+
+        failovers::order_runs(&mut incarnations);
+        incarnations
+            .sort_by_key(|(_, incarnation)| incarnation.steps.first().map(|step| step.time));
         let mut processes = Vec::<ProcessLog>::new();
         let mut indices = HashMap::new();
-        for mut incarnation in incarnations {
+        for (_, mut incarnation) in incarnations {
             let at = *indices
                 .entry((incarnation.archetype.clone(), incarnation.id.clone()))
                 .or_insert(processes.len());
@@ -235,15 +241,22 @@ impl Recording {
         names.into_iter().cloned().map(Value::Model).collect()
     }
 
-    /// Returns the log files of these steps, in order of time.
-    pub(super) fn files(&self) -> Vec<&LogFile> {
-        let mut seen = HashSet::new();
+    /// Returns the log files of these steps, each with the time of its first step, in the order of those times.
+    pub(super) fn files(&self) -> Vec<(i64, &LogFile)> {
+        let mut positions = HashMap::new();
+        let mut files = Vec::<(i64, &LogFile)>::new();
         let steps = self.processes.iter().flat_map(|process| &process.steps);
-        let mut files: Vec<_> = steps
-            .filter(|step| !step.file.processes.is_empty() && seen.insert(Arc::as_ptr(&step.file)))
-            .map(|step| &*step.file)
-            .collect();
-        files.sort_by_key(|file| file.start);
+        for step in steps.filter(|step| !step.file.processes.is_empty()) {
+            let position = *positions
+                .entry(Arc::as_ptr(&step.file))
+                .or_insert(files.len());
+            match files.get_mut(position) {
+                Some((start, _)) => *start = step.time.min(*start),
+                None => files.push((step.time, &*step.file)),
+            }
+        }
+
+        files.sort_by_key(|(start, _)| *start);
         files
     }
 
@@ -280,9 +293,16 @@ impl Recording {
 /// The error message for a frame that refers to an id that no earlier frame has declared.
 const DANGLING: &str = "corrupt step log: a frame refers to an undeclared id";
 
+/// The contents of one step log.
+struct ParsedLog {
+    /// The steps of a process from a start to a crash or stop, with the epoch if its node is replicated.
+    incarnations: Vec<(Option<Epoch>, ProcessLog)>,
+    refusals: Vec<BlockedStep>,
+}
+
 /// Parses one step log. A process that restarted appears in the result several times, once for each period from a start
 /// to a crash or stop. Periods in which the process took no step are left out.
-fn read(mut file: impl Read) -> Result<Recording, String> {
+fn read(mut file: impl Read) -> Result<ParsedLog, String> {
     const { assert!(HEAD.len() == HEAD_4.len()) };
     let mut head = Vec::new();
     file.by_ref()
@@ -306,6 +326,8 @@ fn read(mut file: impl Read) -> Result<Recording, String> {
     let mut refused = Vec::new();
     let mut time = 0i64;
     let mut are_durable = Vec::new();
+    let mut epochs = Vec::new();
+    let mut next_epoch = None;
     let mut merges = Vec::new();
     let mut digests = Vec::new();
     let mut causes = Box::<[u8]>::default();
@@ -340,6 +362,11 @@ fn read(mut file: impl Read) -> Result<Recording, String> {
             digests.push(postcard::from_bytes(digest).map_err(malformed)?);
             continue;
         }
+        if let [EPOCH, epoch @ ..] = &frame[..] {
+            let epoch: Epoch = postcard::from_bytes(epoch).map_err(malformed)?;
+            next_epoch = Some(epoch);
+            continue;
+        }
         let (frame, accesses) = postcard::take_from_bytes(&frame).map_err(malformed)?;
         match frame {
             Frame::Name(name) => names.push(name.into()),
@@ -356,6 +383,7 @@ fn read(mut file: impl Read) -> Result<Recording, String> {
                     was_killed: true,
                 });
                 are_durable.push(is_durable);
+                epochs.push(next_epoch.take());
             }
             Frame::Step(step) | Frame::Refused(step) => {
                 let opaque =
@@ -395,8 +423,10 @@ fn read(mut file: impl Read) -> Result<Recording, String> {
             }
         }
     }
+    let is_one_run = epochs.iter().all(|epoch| *epoch == epochs[0]);
+    let epoch = epochs.iter().flatten().next().filter(|_| is_one_run);
     let file = Arc::new(LogFile {
-        start: steps.first().map_or(0, |(_, _, time, _)| *time),
+        replicated_node: epoch.map(|epoch| epoch.node.clone()),
         processes: processes
             .iter()
             .map(|log| (log.archetype.clone(), log.id.clone()))
@@ -437,9 +467,10 @@ fn read(mut file: impl Read) -> Result<Recording, String> {
             ..attempt(label, time, contents)
         });
     }
-    processes.retain(|process| !process.steps.is_empty());
-    Ok(Recording {
-        processes,
+    let mut incarnations = Vec::from_iter(epochs.into_iter().zip(processes));
+    incarnations.retain(|(_, process)| !process.steps.is_empty());
+    Ok(ParsedLog {
+        incarnations,
         refusals,
     })
 }

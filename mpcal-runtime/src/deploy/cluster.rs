@@ -321,6 +321,7 @@ impl<C: ?Sized> Cluster<C> {
     }
 
     /// Makes each node record its steps for trace validation. `open` receives the node's name whenever the node starts.
+    /// For a replicated node, it is called whenever a replica takes over, with a name such as `store-epoch-3`.
     ///
     /// By default, steps are recorded only if the environment variable `MPCAL_STEP_LOG` names a directory.
     #[must_use]

@@ -22,6 +22,7 @@ use crate::base::identity::Identity;
 use crate::exec::node::Node;
 use crate::host::{self, Boxed, Channels, Listener};
 use crate::resource::MailboxConfig;
+use crate::step_log::StepLog;
 use crate::wal::Wal;
 
 /// The inputs that the nodes of one start have in common.
@@ -186,7 +187,7 @@ impl Startup<'_> {
         let listening = listener.local_addr()?;
         let resources = NodeResources::new(Channels::new(listener));
         let (tasks, membership) =
-            span.in_scope(|| self.open(cluster, seat.node, listening, resources))?;
+            span.in_scope(|| self.open(cluster, seat.node, None, listening, resources))?;
         self.launch(tasks, membership).instrument(span).await
     }
 
@@ -216,11 +217,12 @@ impl Startup<'_> {
     }
 
     /// Creates a node whose only `resources` are its port and any replicated log. Only a model with an open set has a
-    /// membership.
+    /// membership, and only a run of a replicated node has an `epoch`.
     pub(super) fn open(
         &self,
         cluster: &AnyCluster,
         index: usize,
+        epoch: Option<u64>,
         listening: SocketAddr,
         resources: NodeResources,
     ) -> Result<(Tasks, Option<Membership>)> {
@@ -235,8 +237,8 @@ impl Startup<'_> {
             .channels
             .clone()
             .expect("a starting node has its port");
-        if let Some(open) = &cluster.step_logs {
-            node.record(&open(&cluster.nodes[index].name)?);
+        if let Some(log) = open_step_log(cluster, &cluster.nodes[index].name, epoch)? {
+            node.record(&log);
         }
         let core = Arc::new(self.core(cluster, index, &node, resources)?);
 
@@ -327,6 +329,26 @@ impl Startup<'_> {
         core.health.mark_started();
         Ok(tasks)
     }
+}
+
+/// Opens the step log of the node `name`, or returns `None` if the default of [`Node::new`] applies.
+///
+/// Trace validation takes a new file for a restart of the node, so each run of a replicated node gets its own.
+fn open_step_log(
+    cluster: &AnyCluster,
+    name: &str,
+    epoch: Option<u64>,
+) -> io::Result<Option<StepLog>> {
+    let open = cluster.step_logs.as_ref();
+    let Some(epoch) = epoch else {
+        return open.map(|open| open(name)).transpose();
+    };
+
+    let log = match open {
+        Some(open) => Some(open(&format!("{name}-epoch-{epoch}"))?),
+        None => StepLog::for_run_from_env(),
+    };
+    Ok(log.map(|log| log.in_epoch(name, epoch)))
 }
 
 /// Returns `true` if the data directory of `seat` has a log or a replica of its node.

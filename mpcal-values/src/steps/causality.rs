@@ -15,6 +15,21 @@ pub const MERGE: u8 = 65;
 /// The first byte of a frame that holds a [`Digest`]. No [`Frame`](super::Frame) starts with it.
 pub const DIGEST: u8 = 66;
 
+/// The first byte of a frame that holds the [`Epoch`] of the next process that the log declares. No
+/// [`Frame`](super::Frame) starts with it. Only the logs of replicated nodes have such frames.
+pub const EPOCH: u8 = 67;
+
+/// One run of a replicated node.
+///
+/// Timestamps cannot order these runs, because a deposed leader may take steps at the same time as its successor.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Epoch {
+    /// The name of the node, which all its replicas share.
+    pub node: String,
+    /// The number that the leader has claimed. A later run has a higher one.
+    pub number: u64,
+}
+
 /// The identity of a message, which its sender and its receiver compute independently.
 ///
 /// Two messages can have the same identity, for example if their sender has restarted in between.

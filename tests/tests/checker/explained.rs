@@ -304,7 +304,7 @@ fn a_restart_resets_local_variables() {
                 match record {
                     Record::Step(step) => step.process.2 = incarnation,
                     Record::Withdrawn(process) | Record::Ended(process) => process.2 = incarnation,
-                    Record::Merge(_) | Record::Digest(_) => {}
+                    Record::Merge(_) | Record::Digest(_) | Record::Epoch(_) => {}
                 }
             }
         }

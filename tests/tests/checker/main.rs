@@ -14,6 +14,7 @@ mod environment;
 mod explained;
 mod explored;
 mod extended;
+mod failovers;
 mod faults;
 mod kit;
 mod linearizable;

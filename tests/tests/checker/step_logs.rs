@@ -352,7 +352,11 @@ const SABOTAGES: &[Sabotage] = &[
 fn step(record: &Record) -> &LoggedStep {
     match record {
         Record::Step(step) => step,
-        Record::Withdrawn(..) | Record::Ended(..) | Record::Merge(_) | Record::Digest(_) => {
+        Record::Withdrawn(..)
+        | Record::Ended(..)
+        | Record::Merge(_)
+        | Record::Digest(_)
+        | Record::Epoch(_) => {
             panic!("the record is not a step")
         }
     }
@@ -361,7 +365,11 @@ fn step(record: &Record) -> &LoggedStep {
 fn step_mut(record: &mut Record) -> &mut LoggedStep {
     match record {
         Record::Step(step) => step,
-        Record::Withdrawn(..) | Record::Ended(..) | Record::Merge(_) | Record::Digest(_) => {
+        Record::Withdrawn(..)
+        | Record::Ended(..)
+        | Record::Merge(_)
+        | Record::Digest(_)
+        | Record::Epoch(_) => {
             panic!("the record is not a step")
         }
     }

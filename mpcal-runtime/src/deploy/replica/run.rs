@@ -216,9 +216,13 @@ impl Launcher {
         let (cluster, index) = self.cluster(&replica.state.lock())?;
         let mut resources = NodeResources::new(self.port.delegate(Arc::new(wal.clone())));
         resources.replicated_log = Some(wal.clone());
-        let (tasks, membership) =
-            self.startup(&Console::default())
-                .open(&cluster, index, self.listening, resources)?;
+        let (tasks, membership) = self.startup(&Console::default()).open(
+            &cluster,
+            index,
+            Some(epoch),
+            self.listening,
+            resources,
+        )?;
 
         let run = Arc::new(Run {
             epoch,

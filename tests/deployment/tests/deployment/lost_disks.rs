@@ -10,7 +10,7 @@ use mpcal_compiler::{Compilation, Options, Scenario, Source};
 use mpcal_runtime::deploy::LostData;
 use tokio::time::sleep;
 
-mod stamps {
+pub(crate) mod stamps {
     mpcal_runtime::include_model!("stamps");
 }
 

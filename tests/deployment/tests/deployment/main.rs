@@ -13,6 +13,7 @@ mod durable_replication;
 mod dynamic_records;
 mod effects;
 mod exits;
+mod failover_traces;
 mod frames;
 mod heartbeats;
 mod initial_values;
