@@ -3,6 +3,9 @@
 \*
 \* `group` is the state machine that Raft replicates, so each access to it is atomic. A replica does not learn that it is
 \* deposed until the group refuses it. Each output is both a reply to a local caller and a message to a peer.
+\*
+\* The peer knows nothing about epochs. A run's connection is "closed", "admitted" by the peer, or "open" for the messages in
+\* the run's outbox, which outlive a connection.
 EXTENDS Naturals, Sequences
 
 CONSTANTS
@@ -14,9 +17,13 @@ Max(numbers) == CHOOSE number \in numbers : \A other \in numbers : other <= numb
 Values(outputs) == [position \in DOMAIN outputs |-> outputs[position].value]
 NoRound == [phase |-> "none", count |-> 0]
 
+\* Only a replica that breaks a rule has a connection that is "confirmed early". Its handshake has not reached the peer yet.
+Admit(connection) == IF connection = "confirmed early" THEN "open" ELSE "admitted"
+Close(connection) == IF connection = "confirmed early" THEN connection ELSE "closed"
+
 (*
 --mpcal Failover {
-  archetype Replica(ref group, ref connections[_], ref replies, ref stepsLeft)
+  archetype Replica(ref group, ref outboxes[_], ref connections, ref replies, ref stepsLeft)
   variables epoch = 0; memory = 0; held = <<>>; round = NoRound;
   {
     follow:
@@ -37,7 +44,7 @@ NoRound == [phase |-> "none", count |-> 0]
           memory := output.value;
           if (~Obeys("confirm reads too") /\ ~output.isWrite /\ held = <<>>) {
             replies := replies \cup {output};
-            connections[epoch] := Append(connections[epoch], output.value);
+            outboxes[epoch] := Append(outboxes[epoch], output.value);
           } else {
             held := Append(held, output);
           };
@@ -57,10 +64,21 @@ NoRound == [phase |-> "none", count |-> 0]
         await round.phase = "accepted";
         with (count = IF Obeys("release only earlier steps") THEN round.count ELSE Len(held)) {
           replies := replies \cup {held[position] : position \in 1..count};
-          connections[epoch] := connections[epoch] \o Values(SubSeq(held, 1, count));
+          outboxes[epoch] := outboxes[epoch] \o Values(SubSeq(held, 1, count));
           held := SubSeq(held, count + 1, Len(held));
         };
         round := NoRound;
+        goto lead;
+      } or {
+        \* The replica confirms its epoch before it sends on a connection.
+        await group.epoch = epoch \/ ~Obeys("confirm each connection");
+        if (Obeys("confirm after the admission")) {
+          await connections[epoch] = "admitted";
+          connections[epoch] := "open";
+        } else {
+          await connections[epoch] = "closed";
+          connections[epoch] := "confirmed early";
+        };
         goto lead;
       } or {
         \* The replica crashes or steps down.
@@ -69,38 +87,40 @@ NoRound == [phase |-> "none", count |-> 0]
       };
   }
 
-  archetype Peer(ref group, ref connections[_])
-  variables latest = 0; open = {}; received = <<>>;
+  archetype Peer(ref group, ref outboxes[_], ref connections)
+  variables received = <<>>;
   {
     serve: while (TRUE) {
       either {
+        \* A handshake may arrive late, so the peer admits any run, even an older one.
         with (caller \in 1..group.epoch) {
-          await caller >= latest \/ ~Obeys("refuse older handshakes");
-          latest := Max({latest, caller});
-          open := IF Obeys("close older connections") THEN {caller} ELSE open \cup {caller};
+          connections := [run \in 1..MaxEpoch |->
+                            IF run = caller THEN Admit(connections[run])
+                            ELSE IF Obeys("close other connections") THEN Close(connections[run])
+                            ELSE connections[run]];
         };
       } or {
-        with (sender \in open, queue = connections[sender]) {
-          await queue # <<>>;
+        with (sender \in 1..MaxEpoch, queue = outboxes[sender]) {
+          await connections[sender] = "open" /\ queue # <<>>;
           received := Append(received, Head(queue));
-          connections[sender] := Tail(queue);
+          outboxes[sender] := Tail(queue);
         };
       } or {
         \* The peer restarts.
-        open := {};
-        if (~Obeys("store the latest epoch")) { latest := 0; };
+        connections := [run \in 1..MaxEpoch |-> Close(connections[run])];
       };
     };
   }
 
   variables
     group = [epoch |-> 0, disk |-> 0];
-    connections = [run \in 1..MaxEpoch |-> <<>>];
+    outboxes = [run \in 1..MaxEpoch |-> <<>>];
+    connections = [run \in 1..MaxEpoch |-> "closed"];
     replies = {};
     stepsLeft = MaxSteps;
 
-  process (replica \in Replicas) == instance Replica(ref group, ref connections[_], ref replies, ref stepsLeft);
-  process (peer = 0) == instance Peer(ref group, ref connections[_]);
+  process (replica \in Replicas) == instance Replica(ref group, ref outboxes[_], ref connections, ref replies, ref stepsLeft);
+  process (peer = 0) == instance Peer(ref group, ref outboxes[_], ref connections);
 }
 *)
 \* BEGIN TRANSLATION
@@ -120,7 +140,8 @@ AcceptedCount(r) == IF round[r].phase = "accepted" THEN round[r].count ELSE 0
 Unreleased(run) ==
   IF Running(run) = {} THEN <<>>
   ELSE LET r == CHOOSE r \in Running(run) : TRUE IN Values(SubSeq(held[r], 1, AcceptedCount(r)))
-InTransit(run) == IF run \in latest..group.epoch THEN connections[run] \o Unreleased(run) ELSE <<>>
+CanDeliver(run) == run = group.epoch \/ (run < group.epoch /\ connections[run] = "open")
+InTransit(run) == IF CanDeliver(run) THEN outboxes[run] \o Unreleased(run) ELSE <<>>
 
 Node == INSTANCE CrashingNode WITH
   disk <- group.disk,

@@ -105,9 +105,9 @@ fn a_failover_refines_a_crash_only_with_every_fencing_rule() {
         ("refuse another epoch", "NoWriteIsLost"),
         ("confirm reads too", "NoReadIsStale"),
         ("release only earlier steps", "NoReadIsStale"),
-        ("refuse older handshakes", "MessagesKeepTheirOrder"),
-        ("close older connections", "MessagesKeepTheirOrder"),
-        ("store the latest epoch", "MessagesKeepTheirOrder"),
+        ("confirm each connection", "MessagesKeepTheirOrder"),
+        ("confirm after the admission", "MessagesKeepTheirOrder"),
+        ("close other connections", "MessagesKeepTheirOrder"),
     ] {
         let omitted = format!("CONSTANT Omitted = {rule:?}");
         let only_invariant = [&omitted, &format!("INVARIANTS {invariant}"), "PROPERTY"];
