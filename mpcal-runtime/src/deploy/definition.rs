@@ -137,6 +137,8 @@ impl Definition {
             plan.has_node_code |= service.process.is_none();
         }
 
+        plan.is_volatile =
+            plan.durable.is_empty() && plan.durable_variables.is_empty() && plan.custom.is_empty();
         plan.stored_names.clone_from(&self.bindings.stored_names);
         plan.check_stored_names()?;
         for embedding in &self.embeddings {

@@ -66,6 +66,8 @@ pub(super) struct Plan {
     pub(super) custom: Vec<(usize, &'static str)>,
     /// `true` if the model says that no node restarts, with `@crashes: 0`.
     pub(super) never_restarts: bool,
+    /// `true` if the model is known to store nothing. The checker then explores no crash by default.
+    pub(super) is_volatile: bool,
     /// The process declarations that read `Requests`.
     pub(super) fronts: BTreeSet<&'static str>,
     /// The variables of the standard leases.
@@ -211,6 +213,7 @@ impl Plan {
             .extend(stateful.map(|process| model.partners[*process]));
         self.has_node_code |= model.plan.has_node_code;
         self.never_restarts |= model.plan.never_restarts;
+        self.is_volatile &= model.plan.is_volatile;
         let custom = model.plan.custom.iter();
         self.custom
             .extend(custom.map(|(process, parameter)| (model.partners[*process], *parameter)));
@@ -466,6 +469,10 @@ impl Plan {
                 "the model has `@crashes: 0`, and each failover is a crash: check it with crashes"
                     .to_owned(),
             );
+        }
+        if self.is_volatile {
+            let reason = "the model has no durable state, so a failover would lose all of it: mark that state `@durable`";
+            return Some(reason.to_owned());
         }
         if self.member_nodes(placement).contains(&node) {
             return Some(

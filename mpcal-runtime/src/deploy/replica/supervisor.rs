@@ -23,8 +23,8 @@ use crate::host::{self, Boxed};
 use crate::measure;
 use crate::wal::replicated::{LogStore, Tenure};
 
-/// The time for which a founder waits for all listed replicas to vote, before it makes do with a majority.
-const FOUNDING_TIME: Duration = Duration::from_secs(2);
+/// The time for which a founder waits for all running replicas to vote, before it makes do with a majority.
+const FOUNDING_TIME: Duration = Duration::from_secs(10);
 
 /// The time for which a replica stays after the node's end, so that the others learn of it too.
 const LINGER: Duration = Duration::from_millis(500);
@@ -352,7 +352,7 @@ impl Supervisor {
         });
 
         let is_complete = replica.wait_for(|state| {
-            (state.view.voters().count() >= state.own.listed.len()).then_some(())
+            (state.view.voters().count() >= state.profiles().count()).then_some(())
         });
         let _ = host::timeout(FOUNDING_TIME, is_complete).await;
         Ok(())
