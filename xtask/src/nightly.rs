@@ -50,6 +50,9 @@ const REDUCTIONS: &str =
 const CONVERSIONS: &str =
     "--test configuration -- distribute::judge:: --include-ignored --nocapture";
 
+/// The cargo arguments that select the schedules of faults for replicated nodes, in the simulator and in real processes.
+const FAILOVERS: &str = "--test nodes --test node_processes -- schedules::";
+
 /// The variables that set the first seed of the randomized tests.
 const SEEDS: [&str; 3] = ["SEED", "MPCAL_SEED", "RANDOM_SEED"];
 
@@ -169,6 +172,8 @@ enum Part {
     Reductions,
     /// The comparison of verdicts before and after `convert --distribute`, on 5,000 generated algorithms
     Conversions,
+    /// Replicated nodes under schedules of faults: 2,000 in the simulator, and 100 in real processes
+    Failovers,
     /// The deployment fuzzer
     Deployments,
     /// The randomized tests, until the time limit
@@ -305,6 +310,7 @@ impl Run {
             Part::Metamorphic => self.metamorphic(),
             Part::Reductions => self.reductions(),
             Part::Conversions => self.conversions(),
+            Part::Failovers => self.failovers(),
             Part::Deployments => {
                 let fuzzer = Deployments {
                     seed: self.first_seed,
@@ -364,6 +370,17 @@ impl Run {
             .env("SEED", self.first_seed.to_string())
             .env("CONVERSION_MODELS", "5000")
             .env("CONVERSION_SECONDS", self.campaign_seconds()?.to_string());
+        self.finish(&tests)
+    }
+
+    fn failovers(&self) -> Result<()> {
+        let mut tests = Self::tests(FAILOVERS)?;
+        tests
+            .env("SEED", self.first_seed.to_string())
+            .env("MPCAL_SEED", self.first_seed.to_string())
+            .env("MPCAL_SIMULATIONS", "1000")
+            .env("NODE_SCHEDULES", "100")
+            .env("NODE_SCHEDULES_AT_ONCE", "3");
         self.finish(&tests)
     }
 
