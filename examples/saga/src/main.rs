@@ -1,4 +1,4 @@
-//! The workflow engine: one node, which serves an HTTP API and calls the payment service.
+//! The workflow engine: one node, which serves an HTTP API and calls the payment service. The cluster file can replicate it.
 
 mod api;
 mod client;
@@ -25,6 +25,7 @@ fn main() -> ExitCode {
     let called = payments.clone();
 
     model::deployment()
+        .replicate(mpcal_raft::replication())
         .call_service(move |order| send(called.clone(), order))
         .serve_coordinator(move |coordinator| {
             let connected = connect(&payments, &coordinator);
