@@ -380,7 +380,7 @@ impl Run {
             .env("MPCAL_SEED", self.first_seed.to_string())
             .env("MPCAL_SIMULATIONS", "1000")
             .env("NODE_SCHEDULES", "100")
-            .env("NODE_SCHEDULES_AT_ONCE", "3");
+            .env("NODE_SCHEDULES_AT_ONCE", "2");
         self.finish(&tests)
     }
 

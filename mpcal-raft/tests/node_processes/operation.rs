@@ -8,9 +8,16 @@ use crate::cluster::{Cluster, FRONT, Network, STORE, SeatId};
 use crate::history::ABSENT;
 use crate::order;
 
+/// Creates a cluster with these numbers of seats. Its rare heartbeats save processor time.
+fn create(front_count: usize, store_count: usize) -> Cluster {
+    let mut cluster = Cluster::new(front_count, store_count, Network::Direct);
+    cluster.settings += "election_timeout = '1s'\n";
+    cluster
+}
+
 /// Starts a cluster with these numbers of seats, and stores the order 1.
 fn start(front_count: usize, store_count: usize) -> Cluster {
-    let mut cluster = Cluster::new(front_count, store_count, Network::Direct);
+    let mut cluster = create(front_count, store_count);
     cluster.start_all();
     put(&mut cluster, 1);
     cluster
@@ -125,7 +132,7 @@ pub(crate) fn a_stopped_node_becomes_replicated_through_its_cluster_file() {
 }
 
 pub(crate) fn replicas_with_a_secret_fail_over_and_refuse_another() {
-    let mut cluster = Cluster::new(1, 3, Network::Direct);
+    let mut cluster = create(1, 3);
     cluster.settings += "[mailboxes]\nsecret_file = 'secret'\n";
     fs::write(cluster.path("secret"), "0123456789abcdef".repeat(4)).unwrap();
     cluster.start_all();

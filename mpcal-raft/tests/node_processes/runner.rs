@@ -5,8 +5,8 @@ use std::{env, panic, thread};
 
 use parking_lot::Mutex;
 
-/// The number of tests that run at once. They mostly wait for timers.
-const THREAD_COUNT: u64 = 3;
+/// The number of tests that run at once. A cluster of unoptimized nodes needs most of a core, and starves without it.
+const THREAD_COUNT: u64 = 2;
 
 type Test = (&'static str, fn());
 
