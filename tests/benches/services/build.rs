@@ -14,8 +14,11 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         mpcal_build::compile("workflows.tla")?;
     }
 
-    if cfg!(feature = "orders") {
+    if cfg!(any(feature = "orders", feature = "failover")) {
         mpcal_build::compile("orders.tla")?;
+    }
+
+    if cfg!(feature = "orders") {
         mpcal_build::compile(write_reliable_orders()?)?;
     }
 

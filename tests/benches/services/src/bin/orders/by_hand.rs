@@ -20,7 +20,8 @@ use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{mpsc, oneshot, watch};
 
-use crate::load::{self, Order};
+use crate::load;
+use crate::order::Order;
 
 const MAX_FRAME: usize = 1 << 20;
 const QUEUE: usize = 1024;

@@ -11,7 +11,8 @@ macro_rules! service {
             use mpcal_runtime::deploy::BoxError;
 
             use self::model::{FrontHandle, Orders, Request};
-            use crate::load::{self, Order};
+            use crate::load;
+            use crate::order::Order;
 
             mod model {
                 mpcal_runtime::include_model!($model);

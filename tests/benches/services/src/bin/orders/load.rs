@@ -6,30 +6,7 @@ use std::future::Future;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-use serde::{Deserialize, Serialize};
-
-#[derive(Debug, Serialize, Deserialize)]
-pub struct Order {
-    item: String,
-    pub quantity: u32,
-}
-
-/// Twelve bytes, distinct for each number, in no useful order.
-fn key(number: u64) -> String {
-    format!(
-        "o{:011x}",
-        number.wrapping_mul(0x9e3779b97f5) & ((1 << 44) - 1)
-    )
-}
-
-/// Returns a text of 36 bytes.
-fn item(number: u64, is_random: bool) -> String {
-    if !is_random {
-        return "thirty-six bytes of loose green tea.".into();
-    }
-    let mut random = fastrand::Rng::with_seed(number);
-    (0..36).map(|_| random.alphanumeric()).collect()
-}
+use crate::order::{Order, item, key};
 
 /// `call(key, Some(order))` is a put and `call(key, None)` a get. Both give the quantity of the stored order.
 pub async fn run<F, R>(call: F)

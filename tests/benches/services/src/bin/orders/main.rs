@@ -8,13 +8,15 @@
 mod by_hand;
 mod generated;
 mod load;
+#[path = "../../order.rs"]
+mod order;
 mod pair;
 
 use std::process::ExitCode;
 use std::time::Duration;
 
 // The model names this type.
-use self::load::Order;
+use self::order::Order;
 use self::pair::{Cost, Pair};
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
