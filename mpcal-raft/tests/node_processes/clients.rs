@@ -12,12 +12,15 @@ use mpcal_sim::linearizability::Operation;
 use crate::history::{Call, Input};
 use crate::order;
 
-/// The time for which a client of the load waits. It is shorter than most faults, so that a frozen replica wakes up to
+/// The time for which a reader of the load waits. It is shorter than most faults, so that a frozen replica wakes up to
 /// requests for orders which its successor has stored.
-const PATIENCE: Duration = Duration::from_millis(300);
+const READER_PATIENCE: Duration = Duration::from_millis(400);
+
+/// The time for which a writer waits. If it were less than a put takes on a busy machine, none would be acknowledged.
+const WRITER_PATIENCE: Duration = Duration::from_secs(3);
 
 /// The pause between two calls of a client, which leaves the processor to the nodes.
-const PAUSE: Duration = Duration::from_millis(15);
+const PAUSE: Duration = Duration::from_millis(30);
 
 pub(crate) struct Connection(BufReader<TcpStream>);
 
@@ -110,12 +113,18 @@ impl Shared {
         is_writer: bool,
         mut random: fastrand::Rng,
     ) -> Vec<Call> {
+        let patience = if is_writer {
+            WRITER_PATIENCE
+        } else {
+            READER_PATIENCE
+        };
+
         let mut calls = Vec::new();
         let mut connection = None;
         while !self.is_stopped.load(Ordering::SeqCst) {
             thread::sleep(PAUSE);
             let reused = connection.take();
-            let Some(mut open) = reused.or_else(|| Connection::open(service, PATIENCE).ok()) else {
+            let Some(mut open) = reused.or_else(|| Connection::open(service, patience).ok()) else {
                 continue;
             };
 

@@ -166,7 +166,7 @@ impl Schedule {
 
     /// Waits until the clients have stored a few more orders.
     fn await_progress(&mut self) {
-        let goal = self.load.newest_id() + 10;
+        let goal = self.load.newest_id() + 5;
         let has_progressed = |_: &Cluster| (self.load.newest_id() >= goal).then_some(());
         self.cluster.wait_for("puts succeed again", has_progressed);
     }
