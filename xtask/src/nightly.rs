@@ -51,7 +51,7 @@ const CONVERSIONS: &str =
     "--test configuration -- distribute::judge:: --include-ignored --nocapture";
 
 /// The cargo arguments that select the schedules of faults for replicated nodes, in the simulator and in real processes.
-const FAILOVERS: &str = "--test nodes --test node_processes -- schedules::";
+const FAILOVERS: &str = "--test node_simulations --test node_processes -- schedules::";
 
 /// The variables that set the first seed of the randomized tests.
 const SEEDS: [&str; 3] = ["SEED", "MPCAL_SEED", "RANDOM_SEED"];

@@ -20,6 +20,7 @@ EXTENDS Naturals, Sequences, TLC
           } else if (request.op = "announce") {
             changes[key] := old;
             net["auditor"] := old;
+          } else if (request.op = "call") {
             service[request.value] := old;
             open := open \cup {request.value};
           };
@@ -48,7 +49,7 @@ EXTENDS Naturals, Sequences, TLC
     service = [call \in 1..2 |-> <<>>];
 
   fair process (server = "server") == instance Server(ref requests, ref replies, ref changes[_], ref net[_], ref service[_])
-    mapping requests via Requests([op : {"put", "get", "announce"}, requestId : {requests}, key : 1..2, value : {requests}])
+    mapping requests via Requests([op : {"put", "get", "announce", "call"}, requestId : {requests}, key : 1..2, value : {requests}])
     mapping replies via Replies
     mapping changes[_] via Events
     mapping net[_] via ReliableLink

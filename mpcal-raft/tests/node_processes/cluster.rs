@@ -26,9 +26,6 @@ const LIMIT: Duration = Duration::from_secs(40);
 /// The time after which a request is given up, and may be repeated.
 const ANSWER_LIMIT: Duration = Duration::from_secs(2);
 
-/// The time within which a replica reports that it does not vote: three seconds of grace, and one until the next inspection.
-const SETTLING_TIME: Duration = Duration::from_millis(4200);
-
 const POLL_INTERVAL: Duration = Duration::from_millis(30);
 
 /// The number of lines of each log that a failure prints.
@@ -281,15 +278,11 @@ impl Cluster {
 
     /// Waits until all listed replicas have the data and vote.
     pub(crate) fn await_voters(&mut self) {
-        let mut since = Instant::now();
         self.wait_for("all replicas vote", |cluster| {
-            let is_long_enough = since.elapsed() >= SETTLING_TIME;
             let mut seats = cluster.all_seats().into_iter();
-            if seats.all(|seat| cluster.affirms(seat, "settled")) {
-                return is_long_enough.then_some(());
-            }
-            since = Instant::now();
-            None
+            seats
+                .all(|seat| cluster.affirms(seat, "settled"))
+                .then_some(())
         });
     }
 

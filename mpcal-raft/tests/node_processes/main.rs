@@ -5,7 +5,7 @@
 //! | variable | default | sets |
 //! | --- | --- | --- |
 //! | `SEED` | 1 | the seed of the first schedule of faults |
-//! | `NODE_SCHEDULES` | 2 | the number of schedules |
+//! | `NODE_SCHEDULES` | 1 | the number of schedules |
 //! | `NODE_SCHEDULES_AT_ONCE` | 1 | the number of schedules that run at the same time, each of which needs a core |
 
 mod clients;

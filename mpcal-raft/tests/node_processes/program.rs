@@ -15,7 +15,6 @@ use std::time::Duration;
 use std::{env, io, thread};
 
 use mpcal_runtime::deploy::{BoxError, NodeHandle};
-use mpcal_runtime::health::ProblemKind;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -109,7 +108,7 @@ impl Service {
         let words: Vec<&str> = line.split(' ').collect();
         match (self, &words[..]) {
             (_, ["leads"]) => Ok(self.node().is_leader().to_string()),
-            (_, ["settled"]) => Ok(self.is_settled().to_string()),
+            (_, ["settled"]) => Ok(self.is_settled().await.to_string()),
             (Self::Front(front), &["put", id, json]) => {
                 let order = Orders::try_new(serde_json::from_str::<Order>(json)?)?;
                 let id = id.into();
@@ -142,11 +141,10 @@ impl Service {
         }
     }
 
-    /// Returns `true` if the replica takes requests, and does not report that it lacks a vote or a leader.
-    fn is_settled(&self) -> bool {
-        let kinds = [ProblemKind::LaggingReplica, ProblemKind::LostQuorum];
-        let problems = self.node().problems();
-        self.node().is_ready() && !problems.iter().any(|it| kinds.contains(&it.kind))
+    /// Returns `true` unless this is a replica that is not ready, or does not vote.
+    async fn is_settled(&self) -> bool {
+        let report = serde_json::to_value(self.node().report().await).unwrap();
+        self.node().is_ready() && report["replica"]["is_voter"] != false
     }
 }
 

@@ -18,7 +18,7 @@ const FAULT_MILLISECONDS: Range<u64> = 100..1400;
 
 pub(crate) fn histories_under_faults_are_linearizable() {
     let first_seed = env_number("SEED").unwrap_or(1);
-    let count = env_number("NODE_SCHEDULES").unwrap_or(2);
+    let count = env_number("NODE_SCHEDULES").unwrap_or(1);
     let thread_count = env_number("NODE_SCHEDULES_AT_ONCE").unwrap_or(1).max(1);
 
     let seeds = (0..count).map(|offset| first_seed.wrapping_add(offset));

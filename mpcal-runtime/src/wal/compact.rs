@@ -106,12 +106,14 @@ impl WalInner {
 /// deletes the older log files that the snapshot makes obsolete. Returns the snapshot's length.
 ///
 /// `header` is the header for the new file. This function fills in the header fields that describe the snapshot. It
-/// calls `keep_going` between its operations, and cancels the compaction if the result is `false`.
+/// calls `keep_going` between its operations, and cancels the compaction if the result is `false`. It awaits
+/// `pause` at the point at which a simulator may crash the node.
 pub(super) async fn compact(
     inner: &WalInner,
     files: &LogFiles,
     header: FileHeader,
     keep_going: &mut (dyn FnMut() -> bool + Send),
+    pause: impl Future<Output = ()>,
 ) -> io::Result<u64> {
     let mut result = write_snapshot(inner, files, header, keep_going).await;
 
@@ -136,7 +138,7 @@ pub(super) async fn compact(
     let replace = || files.disk.rename(&files.temporary_path(), files.first());
     files.disk.free_after(files.first(), &replace)?;
     check_cancelled(keep_going)?;
-    host::pause().await;
+    pause.await;
 
     // Until the rename is durable, a crash can bring back the old first file, which needs its segments.
     files.sync()?;

@@ -105,7 +105,7 @@ impl Compactor {
                 observer();
                 !log.has_stopped()
             };
-            let compacted = compact(&log, &files, header, &mut keep_going);
+            let compacted = compact(&log, &files, header, &mut keep_going, host::pause());
             let result = tokio::select! {
                 biased;
                 result = AssertUnwindSafe(compacted).catch_unwind() => {

@@ -1,6 +1,7 @@
 //! The file-backed storage of a log. It appends records to the active segment, and starts a new segment and a
 //! compaction when enough records have accumulated.
 
+use std::future::ready;
 use std::io::{self, SeekFrom};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -97,7 +98,7 @@ impl LogFile {
             ..self.active.header
         };
         // Every record is already flushed, so the compaction completes without waiting.
-        let result = compact(inner, &self.files, header, &mut || true).now_or_never();
+        let result = compact(inner, &self.files, header, &mut || true, ready(())).now_or_never();
         let snapshot_length = result.ok_or(io::ErrorKind::WouldBlock)??;
         let header = FileHeader {
             snapshot_length,

@@ -14,10 +14,10 @@ impl Display for NodeReport {
             (Some(reason), _) => writeln!(f, "cannot take requests ({reason})")?,
             (None, None) => writeln!(f, "running")?,
             (None, Some(replica)) => {
-                let role = if replica.is_leader {
-                    "leads"
-                } else {
-                    "follows"
+                let role = match (replica.is_leader, replica.is_voter) {
+                    (true, _) => "leads",
+                    (false, true) => "follows",
+                    (false, false) => "does not vote yet",
                 };
                 writeln!(
                     f,

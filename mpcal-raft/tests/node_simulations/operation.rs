@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use mpcal_runtime::deploy::{Cluster, SubscriptionEnd};
+use mpcal_runtime::deploy::{BindContext, Cluster, SubscriptionEnd};
 use mpcal_runtime::host;
 use mpcal_sim::simulation::{
     Failure, Fault, Faults, PermanentFault, SimulatedCluster, Simulation, World,
 };
 
-use crate::register::{self, AuditorHandle, Constants, RequestOp, ServerHandle};
+use crate::register::{self, AuditorHandle, Constants, ServerHandle};
 use crate::registers::{
     self, NODE, REPLICAS, SECOND, call, layout, leader, node, put, query, server,
 };
@@ -94,7 +94,7 @@ fn a_successor_serves_callers_and_peers_within_a_second() {
 
             let start = world.elapsed();
             world.inject(fault(REPLICAS[0].to_owned()));
-            while call(&follower, RequestOp::Announce, 1, 1, 10 * SECOND)
+            while call(&follower, "announce", 1, 1, 10 * SECOND)
                 .await
                 .is_none()
             {}
@@ -170,24 +170,15 @@ fn each_shard_fails_over() {
         &sharded,
         |_, _| (),
         async |world, cluster| {
-            for index in 0..3 {
-                put(
-                    &shard(&cluster, REPLICAS[index], index).await,
-                    1,
-                    10 + index as i64,
-                )
-                .await;
+            for (index, name) in REPLICAS.into_iter().enumerate() {
+                put(&shard(&cluster, name, index).await, 1, 10 + index as i64).await;
             }
             world.inject(PermanentFault::PowerLoss(REPLICAS[0].to_owned()));
 
             for index in 0..3 {
                 let server = shard(&cluster, REPLICAS[1], index).await;
                 assert_eq!(query(&server, 1).await, Some(10 + index as i64));
-                assert!(
-                    call(&server, RequestOp::Announce, 1, 1, SECOND)
-                        .await
-                        .is_some()
-                );
+                assert!(call(&server, "announce", 1, 1, SECOND).await.is_some());
 
                 host::sleep(SECOND).await;
                 let auditor = node::<Constants>(&cluster, "auditor")
@@ -215,7 +206,7 @@ fn a_replica_has_no_variable_handle_and_no_log() {
 
 #[tokio::test]
 async fn what_cannot_be_replicated_is_refused_at_the_start() {
-    let refusal = async |deployment: register::RegisterDeployment, cluster: Cluster<Constants>| {
+    let refusal = async |deployment: register::Deployment, cluster: Cluster<Constants>| {
         deployment
             .start(&cluster, REPLICAS[0])
             .await
@@ -231,8 +222,7 @@ async fn what_cannot_be_replicated_is_refused_at_the_start() {
         "{error}"
     );
 
-    let bound = registers::deployment()
-        .bind_net(|context| Ok(context.mailboxes(mpcal_runtime::resource::Delivery::Reliable)?));
+    let bound = registers::deployment().bind_replies(BindContext::output);
     let error = refusal(bound, layout()).await;
     assert!(
         error.contains("has a resource from a `bind_` method"),

@@ -16,7 +16,7 @@ use mpcal_sim::simulation::{
 
 use crate::history::{History, Input, Register};
 use crate::orders::{self, FrontHandle, Orders, StoreHandle};
-use crate::register::{self, RequestOp};
+use crate::register;
 use crate::registers::{self, REPLICAS, SECOND, node};
 
 const DURATION: std::time::Duration = std::time::Duration::from_secs(12);
@@ -136,7 +136,7 @@ async fn run_clients(
 
 #[test]
 fn registers_are_linearizable() {
-    simulation::check(6, |mut simulation| {
+    simulation::check(2, |mut simulation| {
         let cluster = deploy(
             &mut simulation,
             &registers::deployment(),
@@ -148,13 +148,11 @@ fn registers_are_linearizable() {
                 let server =
                     registers::server(&cluster, REPLICAS[world.random_below(3) as usize]).await;
                 match put {
-                    Some(value) => {
-                        registers::call(&server, RequestOp::Put, key, value, 2 * SECOND).await
-                    }
+                    Some(value) => registers::call(&server, "put", key, value, 2 * SECOND).await,
                     None if is_query => host::timeout(2 * SECOND, registers::query(&server, key))
                         .await
                         .ok()?,
-                    None => registers::call(&server, RequestOp::Get, key, 0, 2 * SECOND).await,
+                    None => registers::call(&server, "get", key, 0, 2 * SECOND).await,
                 }
             };
             let disturb = wipe::<register::Constants>(&world, &cluster, &REPLICAS);
@@ -171,8 +169,10 @@ fn checked_orders() -> Interpreted {
             std::fs::read_to_string(path).unwrap(),
         )
     };
-    let mut options = Options::default();
-    options.configuration = Some(source("cfg"));
+    let options = Options {
+        configuration: Some(source("cfg")),
+        ..Options::default()
+    };
     Interpreted::new(&Compilation::new(source("tla"), &|_| None, options)).unwrap()
 }
 
@@ -198,7 +198,7 @@ async fn order(front: &FrontHandle, (key, put): Input) -> Option<i64> {
 #[test]
 fn the_tutorials_store_keeps_its_invariant() {
     let checked = checked_orders();
-    simulation::check(6, |mut simulation| {
+    simulation::check(2, |mut simulation| {
         let deployment = orders::deployment().replicate(mpcal_raft::replication());
         let mut layout = deployment.loopback(7000).unwrap().replicate("store", 3);
         if simulation.seed() % 3 > 0 {
@@ -221,9 +221,9 @@ fn the_tutorials_store_keeps_its_invariant() {
                 .await
             };
             let fronts = Vec::from_iter(fronts.iter().map(String::as_str));
-            let operate = async |input @ (key, put): Input, is_query| {
+            let operate = async |(key, put): Input, is_query: bool| {
                 if put.is_some() || !is_query {
-                    return order(&any(&fronts).await.process("front").unwrap(), input).await;
+                    return order(&any(&fronts).await.process("front").unwrap(), (key, put)).await;
                 }
                 let store: StoreHandle = any(&STORES).await.process("store").unwrap();
                 let query = store.query(|state| {

@@ -11,7 +11,7 @@ use mpcal_runtime::host;
 use mpcal_sim::simulation::{Fault, Faults, SimulatedCluster, Simulation, World};
 use parking_lot::Mutex;
 
-use crate::register::{AuditorHandle, Constants, RequestOp, ServerHandle};
+use crate::register::{AuditorHandle, Constants, ServerHandle};
 use crate::registers::{self, REPLICAS, SECOND, call, put, query, server};
 
 /// The arguments of the calls to the service, each with `true` if it has run to its end.
@@ -41,8 +41,8 @@ impl Scene {
         self.until(7.9).await;
     }
 
-    async fn announce(&self, number: i64, limit: Duration) -> Option<i64> {
-        call(&self.old, RequestOp::Announce, 1, number, limit).await
+    async fn request(&self, op: &str, number: i64, limit: Duration) -> Option<i64> {
+        call(&self.old, op, 1, number, limit).await
     }
 }
 
@@ -107,10 +107,7 @@ fn with_one_call(mut cluster: Cluster<Constants>) -> Cluster<Constants> {
 fn a_step_that_only_reads_gets_no_reply() {
     run(Duration::ZERO, async |scene| {
         scene.depose().await;
-        assert_eq!(
-            call(&scene.old, RequestOp::Get, 1, 0, 3 * SECOND).await,
-            None
-        );
+        assert_eq!(call(&scene.old, "get", 1, 0, 3 * SECOND).await, None);
     });
 }
 
@@ -118,10 +115,7 @@ fn a_step_that_only_reads_gets_no_reply() {
 fn a_write_is_neither_acknowledged_nor_stored() {
     run(Duration::ZERO, async |scene| {
         scene.depose().await;
-        assert_eq!(
-            call(&scene.old, RequestOp::Put, 1, 3, 3 * SECOND).await,
-            None
-        );
+        assert_eq!(call(&scene.old, "put", 1, 3, 3 * SECOND).await, None);
         scene.world.healed().await;
         assert_eq!(query(&scene.old, 1).await, Some(2));
     });
@@ -147,7 +141,7 @@ fn a_subscription_ends_without_an_event() {
             .await
             .unwrap();
         scene.depose().await;
-        scene.announce(1, SECOND / 4).await;
+        scene.request("announce", 1, SECOND / 4).await;
         assert!(events.receive().await.is_err());
     });
 }
@@ -155,9 +149,9 @@ fn a_subscription_ends_without_an_event() {
 #[test]
 fn no_message_is_sent() {
     run(Duration::ZERO, async |scene| {
-        assert_eq!(scene.announce(1, SECOND).await, Some(1));
+        assert_eq!(scene.request("announce", 1, SECOND).await, Some(1));
         scene.depose().await;
-        scene.announce(2, 3 * SECOND).await;
+        scene.request("announce", 2, 3 * SECOND).await;
 
         scene.world.healed().await;
         let auditor: AuditorHandle = scene.cluster.process("auditor").await;
@@ -169,7 +163,7 @@ fn no_message_is_sent() {
 fn no_call_starts() {
     run(Duration::ZERO, async |scene| {
         scene.depose().await;
-        scene.announce(1, 3 * SECOND).await;
+        scene.request("call", 1, 3 * SECOND).await;
         assert_eq!(*scene.calls.lock(), []);
     });
 }
@@ -179,7 +173,7 @@ fn a_queued_call_does_not_start() {
     run(2 * SECOND, async |scene| {
         scene.until(2.5).await;
         for number in 1..=2 {
-            assert_eq!(scene.announce(number, SECOND).await, Some(1));
+            assert_eq!(scene.request("call", number, SECOND).await, Some(1));
         }
         scene.depose().await;
         scene.world.healed().await;
@@ -190,7 +184,7 @@ fn a_queued_call_does_not_start() {
 #[test]
 fn a_running_call_is_cancelled() {
     run(10 * SECOND, async |scene| {
-        assert_eq!(scene.announce(1, SECOND).await, Some(1));
+        assert_eq!(scene.request("call", 1, SECOND).await, Some(1));
         scene.depose().await;
         scene.until(20.0).await;
         assert_eq!(*scene.calls.lock(), [(1, false)]);

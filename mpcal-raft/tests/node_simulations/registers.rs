@@ -6,14 +6,14 @@ use mpcal_runtime::deploy::{BoxError, Cluster, NodeHandle};
 use mpcal_runtime::host;
 use mpcal_sim::simulation::SimulatedCluster;
 
-use crate::register::{self, Constants, Request, RequestOp, ServerHandle};
+use crate::register::{self, Constants, Request, ServerHandle};
 
 pub const SECOND: Duration = Duration::from_secs(1);
 
 pub const NODE: &str = "server";
 pub const REPLICAS: [&str; 3] = ["server.1", "server.2", "server.3"];
 
-pub fn deployment() -> register::RegisterDeployment {
+pub fn deployment() -> register::Deployment {
     register::deployment()
         .replicate(mpcal_raft::replication())
         .call_service(|_| async { Ok::<_, BoxError>(true) })
@@ -60,13 +60,13 @@ pub async fn leader<C: Send + Sync + 'static>(
 /// Makes one call, and returns the register's value, or `None` if the outcome is unknown.
 pub async fn call(
     server: &ServerHandle,
-    op: RequestOp,
+    op: &str,
     key: i64,
     value: i64,
     limit: Duration,
 ) -> Option<i64> {
     let request = Request {
-        op,
+        op: op.into(),
         request_id: 0,
         key,
         value,
@@ -84,10 +84,7 @@ pub async fn call(
 
 /// Repeats a put until it is acknowledged.
 pub async fn put(server: &ServerHandle, key: i64, value: i64) {
-    while call(server, RequestOp::Put, key, value, SECOND)
-        .await
-        .is_none()
-    {}
+    while call(server, "put", key, value, SECOND).await.is_none() {}
 }
 
 pub async fn query(server: &ServerHandle, key: i64) -> Option<i64> {
