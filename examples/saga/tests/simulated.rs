@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use mpcal_check::Interpreted;
 use mpcal_check::simulation::{self, Faults, SimulatedCluster, World};
-use mpcal_runtime::deploy::BoxError;
+use mpcal_runtime::deploy::{BoxError, Cluster};
 use mpcal_runtime::host;
 
 use self::model::{Constants, CoordinatorHandle, Keys, Order, Request, WorkflowState};
@@ -84,16 +84,30 @@ async fn run_workflows(world: World, cluster: SimulatedCluster) -> Result<(), St
 
 #[test]
 fn each_workflow_is_purged_in_spite_of_crashes() {
+    check(10, |cluster| cluster);
+}
+
+#[test]
+fn each_workflow_is_purged_in_spite_of_failovers() {
+    check(1, |cluster| {
+        let name = cluster.nodes[0].name.clone();
+        cluster.replicate(&name, 3)
+    });
+}
+
+fn check(seed_count: u64, lay_out: fn(Cluster<Constants>) -> Cluster<Constants>) {
     let compilation = mpcal_build::Config::new()
         .configuration("tests/simulated.cfg")
         .compilation("saga.tla".as_ref());
     let checked = Interpreted::new(&compilation.unwrap()).unwrap();
 
-    simulation::check(10, |mut simulation| {
+    simulation::check(seed_count, |mut simulation| {
         let deployment = model::deployment()
             .constants(Constants::for_production(2, 50, 300))
-            .call_service(serve);
-        let cluster = simulation.deploy(&deployment);
+            .call_service(serve)
+            .replicate(mpcal_raft::replication());
+        let cluster =
+            simulation.deploy_cluster(&deployment, &lay_out(deployment.loopback(7000).unwrap()));
         let faults = Faults::default()
             .with_during(15 * SECOND)
             .with_power_losses(15.0)

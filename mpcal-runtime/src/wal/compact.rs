@@ -18,7 +18,7 @@ use super::entry::Entry;
 use super::files::{LogFiles, with_path};
 use super::record::{self, FILE_HEADER_LEN, FileHeader};
 use super::{Wal, WalInner};
-use crate::host::{self, Access, DiskFile};
+use crate::host::{Access, DiskFile};
 
 /// The number of snapshot bytes that are buffered before each write.
 const WRITE_BATCH_BYTES: usize = 1 << 20;
