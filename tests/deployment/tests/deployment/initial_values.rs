@@ -7,7 +7,7 @@ use tokio::time::timeout;
 
 use crate::warnings::{LIMIT, Warnings};
 
-mod rally {
+pub(crate) mod rally {
     mpcal_runtime::include_model!("rally");
 }
 
@@ -15,7 +15,7 @@ mod tariff {
     mpcal_runtime::include_model!("tariff");
 }
 
-mod lobby {
+pub(crate) mod lobby {
     mpcal_runtime::include_model!("lobby");
 }
 

@@ -42,6 +42,7 @@ mod progress;
 mod queries;
 mod ready_sets;
 mod relays;
+mod replicas;
 mod replication;
 mod restart_order;
 mod selective_receive;
