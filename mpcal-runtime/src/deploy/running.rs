@@ -305,7 +305,7 @@ impl Tasks {
 
     /// Fails if the node holds durable messages although its processes have terminated, because a supervisor would not
     /// start it again.
-    fn check_durable(&self, has_terminated: bool) -> Result<()> {
+    pub(super) fn check_durable(&self, has_terminated: bool) -> Result<()> {
         let Some(messages) = self.core.undelivered() else {
             return Ok(());
         };

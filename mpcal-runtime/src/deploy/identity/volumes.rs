@@ -75,7 +75,8 @@ pub(in crate::deploy) fn replica_directories(directory: &Path, node: &str) -> Ve
 
 /// Fails if `node`, which is to run without replicas, has been replicated in `directory`. It would lose all its state.
 pub(in crate::deploy) fn check_unreplicated(directory: &Path, node: &str) -> Result<()> {
-    let Some(replica) = replica_directories(directory, node).pop() else {
+    let mut replicas = replica_directories(directory, node).into_iter();
+    let Some(replica) = replicas.find(|path| has_entered(path)) else {
         return Ok(());
     };
     Err(Error::new(format!(

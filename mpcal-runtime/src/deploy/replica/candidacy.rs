@@ -25,20 +25,22 @@ pub(super) fn decide(state: &State, stored_version: Option<u64>) -> Candidacy {
         return Candidacy::Wait;
     }
 
-    let profiles = state
+    let present = state
         .view
         .voters()
         .filter_map(|(id, _)| state.profile_of(id));
-    let fit: Vec<&Profile> = profiles.filter(|profile| profile.unfit.is_none()).collect();
+    let present: Vec<&Profile> = present.collect();
+    // A replica that has refused the log still counts for its version, so that each gets to try, perhaps with a remedy.
     let may_lead = |profile: &&&Profile| {
-        let supporter_count = fit
+        let supporter_count = present
             .iter()
             .filter(|it| it.version == profile.version)
             .count();
-        stored_version == Some(profile.version) || 2 * supporter_count > voter_count
+        profile.unfit.is_none()
+            && (stored_version == Some(profile.version) || 2 * supporter_count > voter_count)
     };
 
-    let eligible = Vec::from_iter(fit.iter().filter(may_lead).map(|profile| profile.id));
+    let eligible = Vec::from_iter(present.iter().filter(may_lead).map(|profile| profile.id));
     match eligible.first() {
         _ if eligible.contains(&state.own.id) => Candidacy::Claim,
         Some(other) => Candidacy::HandOver(*other),

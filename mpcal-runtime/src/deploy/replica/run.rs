@@ -277,6 +277,10 @@ impl RunOwner {
         // Until then, a successor takes over the undelivered messages.
         run.wal.sync().await?;
         select(pin!(stop.stopped()), tasks.wait_for_absent_peers()).await;
+        if stop.is_stopped() && run.core.undelivered().is_some() {
+            return tasks.shut_down().await;
+        }
+        tasks.check_durable(true)?;
         tenure.finish().await?;
         counters += tasks.run_until(stop.stopped()).await?;
         Ok(counters)

@@ -257,13 +257,19 @@ impl Supervisor {
         Error::new(refusal)
     }
 
-    /// Lets an unfit replica try again after a while, because the cause may have been outside its program.
+    /// Lets an unfit replica try again after a while, or once its version leads, because the cause may have been elsewhere.
     async fn forget_refusals(&self) -> Infallible {
         loop {
             self.replica
                 .wait_for(|state| state.own.unfit.is_some().then_some(()))
                 .await;
-            host::sleep(UNFIT_TIME).await;
+            let is_disproved = self.replica.wait_for(|state| {
+                let mut peers = state.peers.values();
+                peers
+                    .any(|it| it.is_serving && it.version == state.own.version)
+                    .then_some(())
+            });
+            let _ = host::timeout(UNFIT_TIME, is_disproved).await;
             self.replica.update(|state| state.own.unfit = None);
         }
     }
