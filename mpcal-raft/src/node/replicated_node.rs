@@ -183,6 +183,19 @@ impl Group for LogReplica {
         })
     }
 
+    fn suspect_leader(&self) -> Boxed<()> {
+        let node = self.0.node.clone();
+        Box::pin(async move {
+            if let Some(route) = node
+                .transport()
+                .await
+                .and_then(|it| it.route(DEFAULT_GROUP))
+            {
+                route.timer.hasten();
+            }
+        })
+    }
+
     fn problems(&self) -> Vec<Problem> {
         self.0.group.wal.problems()
     }

@@ -90,6 +90,13 @@ impl ElectionTimer {
         schedule.deadline = schedule.deadline.max(instant);
     }
 
+    /// Makes the timer expire soon, because the leader's process has probably ended. The delay keeps candidates apart.
+    pub fn hasten(&self) {
+        let delay = host::between(&(self.timeout / 20..self.timeout / 3));
+        let mut schedule = self.schedule.lock();
+        schedule.deadline = schedule.deadline.min(host::now() + delay);
+    }
+
     /// Keeps the timer from expiring for another timeout, because a peer has reported that it is busy.
     pub fn postpone(&self) {
         self.schedule.lock().postpone(host::now() + self.timeout);

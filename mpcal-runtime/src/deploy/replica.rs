@@ -31,6 +31,7 @@ mod supervisor;
 mod version;
 
 use std::collections::BTreeMap;
+use std::io;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
@@ -70,7 +71,7 @@ struct State {
     /// The profiles of the other replicas that answer now, by address.
     peers: BTreeMap<String, Profile>,
     /// The last reason why each of the other replicas did not answer, by address.
-    failures: BTreeMap<String, String>,
+    failures: BTreeMap<String, io::Error>,
     /// The problems of the replica's disk.
     disk_problems: Vec<Problem>,
     /// The latest view of the group, which is empty until this replica has entered it.

@@ -109,6 +109,9 @@ pub trait Group: LogGroup {
     /// Makes `change`, unless it is already in effect. After an error, it may still take effect.
     fn change(&self, change: GroupChange) -> Boxed<io::Result<()>>;
 
+    /// Shortens the current election timeout. A leader that still runs keeps its place.
+    fn suspect_leader(&self) -> Boxed<()>;
+
     /// Returns the problems of the replica's disk.
     fn problems(&self) -> Vec<Problem>;
 

@@ -177,7 +177,7 @@ async fn watch(watch: Watch, config: MailboxConfig) {
         let Err(error) = follow(replica, address, &config).await;
         replica.update(|state| {
             state.peers.remove(address);
-            state.failures.insert(address.clone(), error.to_string());
+            state.failures.insert(address.clone(), error);
         });
         host::sleep(RETRY_DELAY).await;
     }

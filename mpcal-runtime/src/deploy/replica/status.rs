@@ -91,7 +91,7 @@ impl Replica {
             let cause = state
                 .failures
                 .get(address)
-                .map_or("no answer", String::as_str);
+                .map_or_else(|| "no answer".to_owned(), ToString::to_string);
             let message = format!("cannot reach the replica at {address}: {cause}");
             problems.push(Problem::new(ProblemKind::UnreachablePeer, address, message));
         }

@@ -15,12 +15,13 @@ use super::directory::{self, Directory, ReplicaIdentity, Stage};
 use super::front::listed_replicas;
 use super::group::{Group, GroupChange, GroupConfig, GroupEnd, GroupStart, StartGroup};
 use super::run::{LaunchError, Launcher, RunOwner, finish_calls};
-use super::{Replica, founding, members, profile, relay};
+use super::{Replica, State, founding, members, profile, relay};
 use crate::deploy::cluster::Settings;
 use crate::deploy::error::{Error, Result};
 use crate::exec::driver::Counters;
 use crate::host::{self, Boxed};
 use crate::measure;
+use crate::resource::Control;
 use crate::wal::replicated::{LogStore, Tenure};
 
 /// The time for which a founder waits for all running replicas to vote, before it makes do with a majority.
@@ -95,6 +96,7 @@ impl Supervisor {
             end = group.stopped() => self.conclude(end).map(|()| Counters::default()),
             never = self.observe(&*group) => match never {},
             error = self.all_unfit() => Err(error),
+            never = self.watch_leader(&*group) => match never {},
             never = self.forget_refusals() => match never {},
             outcome = self.take_turns(&group, identity) => outcome,
             never = members::maintain(&self.replica, &*group, &self.settings().mailboxes) => match never {},
@@ -231,6 +233,30 @@ impl Supervisor {
                 epoch.set(state.epoch as f64);
             });
             let _ = host::timeout(self.tick(), group.leader_changed(leader)).await;
+        }
+    }
+
+    /// Brings the election forward if the leader's process ends, which closes its connections.
+    async fn watch_leader(&self, group: &dyn Group) -> Infallible {
+        let leader = |state: &State| {
+            let mut peers = state.peers.iter();
+            peers
+                .find(|(_, it)| Some(it.id) == state.view.leader)
+                .map(|(address, _)| address.clone())
+        };
+        loop {
+            let address = self.replica.wait_for(leader).await;
+            let has_exited = self.replica.wait_for(|state| {
+                let failure = state
+                    .failures
+                    .get(&address)
+                    .filter(|_| !state.peers.contains_key(&address));
+                (leader(state).as_ref() != Some(&address))
+                    .then(|| failure.is_some_and(Control::is_closed_by_peer))
+            });
+            if has_exited.await {
+                group.suspect_leader().await;
+            }
         }
     }
 
