@@ -468,6 +468,7 @@ async fn a_snapshot_waits_until_its_sections_are_flushed() {
         &files,
         FileHeader::default(),
         &mut keep_going,
+        async {},
     ))
     .unwrap();
     release.join().unwrap();
@@ -484,6 +485,7 @@ async fn a_snapshot_waits_until_its_sections_are_flushed() {
             ..FileHeader::default()
         },
         &mut || true,
+        async {},
     ))
     .unwrap();
     let wal = Wal::open(files.first(), &WalConfig::default()).unwrap();
@@ -522,6 +524,7 @@ async fn compaction_captures_a_value_under_its_commit_lock() {
         &files,
         FileHeader::default(),
         &mut || true,
+        async {},
     ))
     .unwrap();
 }

@@ -168,6 +168,6 @@ fn the_encodings_of_commands_and_manifests_are_stable() {
     }
 
     let encoded = manifest.encode();
-    assert_eq!(encoded.escape_ascii().to_string(), "MANIFEST");
+    assert_eq!(encoded, b"mpcal replica 1\n\x01\x09\x01\x09\x01\x06\x01\x00\x00\x01\x8b\x9e\xbb\xd8\x01\x01\x01\x01\x01\x9d\xff\xa7\xe0\x06\x00\x00\x00\xcd\xd6\x1c\xcf");
     assert_eq!(manifest::Manifest::decode(&encoded).unwrap().position, 6);
 }
