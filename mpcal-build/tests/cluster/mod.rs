@@ -239,7 +239,7 @@ name = 'b'
 address = '127.0.0.1:4'";
 
 #[test]
-fn each_replica_has_a_process_and_a_directory() {
+fn replicas_have_a_process_each_and_share_a_directory() {
     let directory = directory(&[("c.toml", REPLICATED)]);
     let mut run = Session::start(directory.path(), "--program NODE --cluster c.toml");
     let data = run.expect("data directory: ");
@@ -256,8 +256,7 @@ fn each_replica_has_a_process_and_a_directory() {
     run.input("quit").ends_with(0);
 
     let start_count = |path: &Path| fs::read_to_string(path.join("starts")).unwrap().len();
-    assert_eq!(start_count(&Path::new(&data).join("a")), 1);
-    assert_eq!(start_count(&Path::new(&data).join("a.2")), 2);
+    assert_eq!(start_count(&Path::new(&data).join("a")), 3);
     assert_eq!(start_count(&directory.path().join("own-a.3")), 1);
 }
 

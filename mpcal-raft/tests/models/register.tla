@@ -1,5 +1,5 @@
 ---- MODULE register ----
-\* Registers whose server has every kind of output, also from steps that write nothing durable.
+\* Registers whose server has replies, events, messages and calls, also from steps that write nothing durable.
 EXTENDS Naturals, Sequences, TLC
 
 (* --mpcal Register {

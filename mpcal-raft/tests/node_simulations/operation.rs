@@ -82,11 +82,13 @@ fn a_failover_ends_a_followers_subscription() {
 
 #[test]
 fn a_successor_serves_callers_and_peers_within_a_second() {
-    for fault in [
-        PermanentFault::Kill,
-        PermanentFault::PowerLoss,
-        PermanentFault::Pause,
-    ] {
+    // A killed process closes its connections, so its followers do not wait for the election timeout.
+    let faults: [(fn(String) -> PermanentFault, _); 3] = [
+        (PermanentFault::Kill, layout().settings.election_timeout),
+        (PermanentFault::PowerLoss, SECOND),
+        (PermanentFault::Pause, SECOND),
+    ];
+    for (fault, limit) in faults {
         run(async |world, cluster| {
             let follower = server(&cluster, REPLICAS[2]).await;
             let auditor: AuditorHandle = cluster.process("auditor").await;
@@ -102,7 +104,7 @@ fn a_successor_serves_callers_and_peers_within_a_second() {
                 host::sleep(Duration::from_millis(10)).await;
             }
             assert!(
-                world.elapsed() - start < SECOND,
+                world.elapsed() - start < limit,
                 "{:?}",
                 world.elapsed() - start
             );

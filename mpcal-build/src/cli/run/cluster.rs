@@ -126,14 +126,10 @@ impl Entry {
         Ok(items.iter().enumerate().map(replica).collect())
     }
 
-    /// Returns the name of the entry's directory. The first replica has that of its node, so that it finds the log of a
-    /// node that has run without replicas.
+    /// Returns the name of the entry's directory. Replicas share that of their node, because their numbers can change.
     fn directory_name(&self) -> String {
-        match self.name.rsplit_once('.').filter(|_| self.is_replica) {
-            Some((node, "1")) => file_name(node),
-            Some((node, number)) => format!("{}.{number}", file_name(node)),
-            None => file_name(&self.name),
-        }
+        let replica = self.name.rsplit_once('.').filter(|_| self.is_replica);
+        file_name(replica.map_or(&self.name, |(node, _)| node))
     }
 }
 

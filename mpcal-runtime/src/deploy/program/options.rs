@@ -278,11 +278,18 @@ fn own_name(cluster: &AnyCluster) -> Result<String> {
         .filter(|node| node.address.is_replicated());
     let mut replicas = Vec::from_iter(replicas.flat_map(NodeSpec::endpoints));
     replicas.retain(|replica| short_name(&replica.address.host()) == short_name(host));
+    let node = named(host).or_else(|| named(host.split('.').next()?));
     if let [only] = &replicas[..] {
-        return Ok(only.name.clone());
+        return match node.filter(|name| cluster.seat(name).is_ok()) {
+            None => Ok(only.name.clone()),
+            Some(name) => Err(Error::new(format!(
+                "both `{name}` and `{}` belong on this host: pass `--node` or set `MPCAL_NODE`",
+                only.name
+            ))),
+        };
     }
 
-    named(host).or_else(|| named(host.split('.').next()?)).map(str::to_owned).ok_or_else(|| {
+    node.map(str::to_owned).ok_or_else(|| {
         let nodes = list(cluster.nodes.iter().flat_map(NodeSpec::replica_names));
         Error::new(format!(
             "no node is named like this host, `{host}`: pass `--node` or set `MPCAL_NODE` to one of {nodes}"

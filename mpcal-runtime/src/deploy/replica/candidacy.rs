@@ -1,7 +1,7 @@
 //! The rule by which Raft's leader decides whether to run the node.
 //!
 //! Once a new version has stored a value, an old one may be unable to read the log. A version therefore leads only if it was
-//! the last to write, or if a majority of the voters runs it and could take over.
+//! the last to write, or if a majority of the voters runs it.
 
 use super::State;
 use super::profile::Profile;

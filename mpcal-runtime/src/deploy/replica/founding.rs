@@ -11,8 +11,8 @@ use super::directory::{self, Directory, Stage};
 use super::profile::Profile;
 use super::{Replica, State};
 use crate::deploy::error::{Error, Result, list};
+use crate::deploy::identity;
 use crate::deploy::node::NodeCore;
-use crate::deploy::{backup, identity};
 use crate::host;
 
 /// The time for which a replica with `--new` still waits for the others, so that two that start together do not both found.
@@ -114,7 +114,6 @@ fn decision(state: &State, own_address: &str, skips_absent: bool) -> Option<Deci
 
 /// Fails if the data directory shows that the node has state which a new group would lack.
 fn check_founder(front: &NodeCore, directory: &Directory) -> Result<()> {
-    backup::check_restore_finished(front)?;
     front.check_foreign_logs()?;
     let name = &front.spec().name;
     if directory.has_notice() {

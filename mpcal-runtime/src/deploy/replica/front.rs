@@ -18,7 +18,7 @@ use crate::deploy::plan::Plan;
 use crate::deploy::running::Tasks;
 use crate::deploy::startup::Startup;
 use crate::deploy::wiring::{Console, Launches, Mode, NodeWiring, Start};
-use crate::deploy::{Replication, inquiry};
+use crate::deploy::{Replication, backup, inquiry};
 use crate::exec::node::Node;
 use crate::host::{self, Channels, Listener};
 use crate::wal::replicated::LogStore;
@@ -53,6 +53,7 @@ impl Startup<'_> {
         });
         let mut tasks = Tasks::new(front.clone(), node);
 
+        backup::check_restore_finished(&front)?;
         let directory = Directory::new(&front, &replica.address);
         let identity = directory.open()?;
         if cluster.settings.is_new && identity.stage != Stage::Empty {

@@ -67,7 +67,7 @@ impl Replica {
         if 2 * present_count <= voter_count {
             return format!(
                 "only {present_count} of {voter_count} voting replicas answer with their data: start the others; if their data \
-                 is lost for good, restart one replica that has data with `--accept-loss {}`, and the others empty",
+                 is lost for good, restart this replica with `--accept-loss {}`, and the others empty",
                 state.recovery_id
             );
         }
@@ -134,7 +134,6 @@ impl Replica {
             None => NodeReport {
                 node: front.spec().name.clone(),
                 model: front.model.to_owned(),
-                address: front.spec().address.to_string(),
                 ..NodeReport::default()
             },
         };
@@ -142,6 +141,7 @@ impl Replica {
         report.not_ready = front.readiness().err();
         report.problems.extend(front.health.problems());
         let state = self.state.lock();
+        report.address = state.own.listed.join(",");
         report.replica = Some(ReplicaReport {
             name: self.name.clone(),
             address: self.address.to_string(),
