@@ -13,6 +13,8 @@ use crate::registers::{
     self, NODE, REPLICAS, SECOND, call, layout, leader, node, put, query, server,
 };
 
+type Inject = fn(String) -> PermanentFault;
+
 fn simulate(
     layout: &Cluster<Constants>,
     prepare: impl FnOnce(&mut Simulation, &SimulatedCluster),
@@ -83,7 +85,7 @@ fn a_failover_ends_a_followers_subscription() {
 #[test]
 fn a_successor_serves_callers_and_peers_within_a_second() {
     // A killed process closes its connections, so its followers do not wait for the election timeout.
-    let faults: [(fn(String) -> PermanentFault, _); 3] = [
+    let faults: [(Inject, _); 3] = [
         (PermanentFault::Kill, layout().settings.election_timeout),
         (PermanentFault::PowerLoss, SECOND),
         (PermanentFault::Pause, SECOND),
