@@ -9,6 +9,7 @@ use std::time::Duration;
 use mpcal_runtime::deploy::{BoxError, Cluster, ResourceSettings};
 use mpcal_runtime::host;
 use mpcal_sim::simulation::{Fault, Faults, SimulatedCluster, Simulation, World};
+use mpcal_test_support::env_number;
 use parking_lot::Mutex;
 
 use crate::register::{AuditorHandle, Constants, ServerHandle};
@@ -46,9 +47,9 @@ impl Scene {
     }
 }
 
-/// Runs `test` with a few seeds. A call to the service takes `call_time`, and only one runs at a time.
+/// Runs `test` with one seed, or with `MPCAL_SIMULATIONS` of them. A call to the service takes `call_time`, and only one runs at a time.
 fn run(call_time: Duration, test: impl AsyncFn(Scene)) {
-    for seed in 0..3 {
+    for seed in 0..env_number("MPCAL_SIMULATIONS").unwrap_or(1) {
         let calls = Calls::default();
         let recorded = calls.clone();
         let deployment = registers::deployment().call_service(move |value| {

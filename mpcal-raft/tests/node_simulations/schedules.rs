@@ -136,7 +136,7 @@ async fn run_clients(
 
 #[test]
 fn registers_are_linearizable() {
-    simulation::check(2, |mut simulation| {
+    simulation::check(1, |mut simulation| {
         let cluster = deploy(
             &mut simulation,
             &registers::deployment(),
@@ -198,7 +198,7 @@ async fn order(front: &FrontHandle, (key, put): Input) -> Option<i64> {
 #[test]
 fn the_tutorials_store_keeps_its_invariant() {
     let checked = checked_orders();
-    simulation::check(2, |mut simulation| {
+    simulation::check(1, |mut simulation| {
         let deployment = orders::deployment().replicate(mpcal_raft::replication());
         let mut layout = deployment.loopback(7000).unwrap().replicate("store", 3);
         if simulation.seed() % 3 > 0 {

@@ -23,7 +23,7 @@ const EXECUTABLES: &[(&str, Group)] = &[
     ("tests/tests/checker/", Shard(1)),
     ("tests/tests/compiler/", Shard(2)),
     ("mpcal-raft/tests/replicas/", Shard(4)),
-    ("mpcal-raft/tests/node", Shard(4)),
+    ("mpcal-raft/tests/node", Shard(5)),
     ("mpcal-build/tests/configuration.rs", First),
     ("tests/deployment/tests/", Shard(3)),
     ("raftkv/tests/simulated.rs", Shard(4)),
