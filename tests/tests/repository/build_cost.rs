@@ -11,8 +11,9 @@ use mpcal_tests::{root, text};
 /// The number of crates that the tutorial's crate depends on.
 const MAX_CRATES: usize = 97;
 
-/// The number of LLVM instructions in the tutorial's crate without optimization, plus a tenth.
-const MAX_INSTRUCTIONS: usize = 122_000;
+/// The number of LLVM instructions in the tutorial's crate without optimization, plus a tenth. The workspace's runtime has
+/// the feature `replicas`, so the count includes the relays that the tutorial's last step adds.
+const MAX_INSTRUCTIONS: usize = 147_000;
 
 /// Returns the first version of the file `name` that the tutorial creates.
 fn tutorial_file(name: &str) -> String {
