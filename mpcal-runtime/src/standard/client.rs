@@ -225,7 +225,8 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
     /// # Errors
     /// Returns [`AnswerError::TimedOut`] if no reply arrives in time, or if the leader of a replicated node changes
     /// first. The request may then still be executed.
-    /// Returns [`AnswerError::KeyInUse`] if the request was not submitted because it is too large, and
+    /// Returns [`AnswerError::KeyInUse`] if the request was not submitted because it is too large, or because a leader
+    /// with another version of the model refuses it. Returns
     /// [`AnswerError::NoFreshId`] if the type of its `requestId` has no fresh values.
     ///
     /// # Cancel safety

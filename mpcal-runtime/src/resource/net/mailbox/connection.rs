@@ -746,7 +746,7 @@ impl SendHalf {
                 None => {
                     tracing::warn!(
                         address = %peer.address,
-                        "peer does not host mailbox {}: check the address book",
+                        "peer does not host mailbox {}: check the address book, or wait if the peer is a replica that is rejoining",
                         outbox.name
                     );
                     missing = Some(&outbox.name);
