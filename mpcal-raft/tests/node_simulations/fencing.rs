@@ -1,6 +1,6 @@
 //! A deposed leader, which runs on for a while, must show nothing.
 //!
-//! In each test, the leader is frozen and cut off from the other replicas, which then change register 1 from 1 to 2. The leader
+//! In most tests, the leader is frozen and cut off from the other replicas, which then change register 1 from 1 to 2. The leader
 //! wakes up with work that would show the value 1.
 
 use std::sync::Arc;
@@ -12,6 +12,7 @@ use mpcal_sim::simulation::{Fault, Faults, SimulatedCluster, Simulation, World};
 use mpcal_test_support::env_number;
 use parking_lot::Mutex;
 
+use crate::orders::{self, FrontHandle, Orders, StoreHandle};
 use crate::register::{AuditorHandle, Constants, ServerHandle};
 use crate::registers::{self, REPLICAS, SECOND, call, put, query, server};
 
@@ -190,4 +191,74 @@ fn a_running_call_is_cancelled() {
         scene.until(20.0).await;
         assert_eq!(*scene.calls.lock(), [(1, false)]);
     });
+}
+
+/// The leader consumes the message, but only its successor can store the result.
+#[test]
+fn no_message_is_acknowledged() {
+    let deployment = orders::deployment().replicate(mpcal_raft::replication());
+    let layout = deployment.loopback(7000).unwrap().replicate("store", 3);
+    let mut simulation = Simulation::new(1);
+    let cluster = simulation.deploy_cluster(&deployment, &layout);
+    let followers = vec!["store.2".to_owned(), "store.3".to_owned()];
+    simulation
+        .faults(Faults::none())
+        .fault(3 * SECOND, Fault::Split(followers, 3 * SECOND));
+
+    let run = simulation.run(|world| async move {
+        let front: FrontHandle = cluster.process("front").await;
+        let put = async |id: &str| {
+            let request = orders::Request::Put {
+                id: id.into(),
+                order: Orders::new(crate::Order { quantity: 1 }),
+                request_id: 0,
+            };
+            front
+                .requests()
+                .unwrap()
+                .call(request, 20 * SECOND)
+                .await
+                .map(drop)
+        };
+        put("before").await.unwrap();
+
+        host::sleep(3 * SECOND + SECOND / 100 - world.elapsed()).await;
+        let old = registers::node::<orders::Constants>(&cluster, "store.1").await;
+        assert!(old.is_leader());
+        put("during").await.unwrap();
+
+        let store: StoreHandle = old.process("store").unwrap();
+        assert_eq!(store.query(|state| state.stored.len()).await, Ok(2));
+        Ok::<_, String>(())
+    });
+    assert_eq!(run.outcome, Ok(()));
+}
+
+/// The backup connects to the leader in time, and a frozen auditor delays its cut until the leader is cut off.
+#[test]
+fn a_backup_waits_for_the_successor() {
+    let mut simulation = Simulation::new(1);
+    let cluster = simulation.deploy_cluster(&registers::deployment(), &registers::layout());
+    let followers = REPLICAS[1..].iter().map(|name| (*name).to_owned());
+    simulation
+        .faults(Faults::none())
+        .fault(
+            5 * SECOND / 2,
+            Fault::Pause("auditor".to_owned(), 11 * SECOND / 20),
+        )
+        .fault(
+            3 * SECOND,
+            Fault::Partition(followers.collect(), 3 * SECOND),
+        );
+
+    let run = simulation.run(|world| async move {
+        put(&server(&cluster, REPLICAS[0]).await, 1, 1).await;
+        host::sleep(11 * SECOND / 4 - world.elapsed()).await;
+
+        let backup = registers::deployment().backup(&registers::layout(), "backup");
+        backup.await.unwrap();
+        assert!(world.elapsed() > 6 * SECOND, "{:?}", world.elapsed());
+        Ok::<_, String>(())
+    });
+    assert_eq!(run.outcome, Ok(()));
 }
