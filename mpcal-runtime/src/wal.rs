@@ -77,7 +77,7 @@ pub(crate) use self::content::ResourceContent;
 pub(crate) use self::cut::{CutFile, LogEnd, WeakWal, check_records};
 use self::deferred::DeferredQueue;
 pub use self::entry::Entry;
-pub(crate) use self::entry::encode_in_chunks;
+pub(crate) use self::entry::{EncodedParts, encode_in_chunks};
 use self::fence::Rounds;
 use self::files::LogFiles;
 use self::log_file::LogFile;

@@ -5,10 +5,12 @@ mod history;
 mod operation;
 mod registers;
 mod schedules;
+mod standby;
 
 /// The tutorial's order.
 #[derive(Debug, serde::Serialize, serde::Deserialize)]
 pub struct Order {
+    #[serde(deserialize_with = "standby::decode_and_count")]
     quantity: i64,
 }
 

@@ -52,6 +52,7 @@ use super::cluster::NodeSpec;
 use super::node::NodeCore;
 use crate::health::Problem;
 use crate::host::Address;
+use crate::wal::replicated::Decoders;
 
 /// The state that a replica's tasks and handles share.
 pub(super) struct Replica {
@@ -59,6 +60,8 @@ pub(super) struct Replica {
     pub(super) name: String,
     address: Address,
     pub(super) version: Version,
+    /// The types of the stored values, which the wiring of the front collects.
+    pub(super) decoders: Mutex<Decoders>,
     reply_inlets: ReplyInlets,
     state: Mutex<State>,
     /// Notified after each change of `state`.

@@ -62,6 +62,8 @@ pub use crate::txn::binding::erased::Erased;
 use crate::txn::mapping::MappingMacro;
 pub use crate::value::opaque::renaming::SetDescription;
 use crate::value::{Atom, Data, Eval, Str, Value};
+#[cfg(feature = "replicas")]
+use crate::wal::replicated::Decoder;
 
 /// A model with generated wiring. It is implemented for the model's `Variables`.
 pub trait Wiring: Model<Constants: Any + Clone> {
@@ -288,6 +290,17 @@ impl<'a> NodeWiring<'a> {
         self.note_type::<PhantomData<T>>(|| crate::wal::Outline::of_readable::<T>().into());
     }
 
+    /// Tells the standby of a replica how to decode the values whose names have the given `pattern`.
+    #[cfg(feature = "replicas")]
+    fn note_stored(&self, pattern: &str, decoder: &dyn Fn() -> Option<Decoder>) {
+        if let Some(Start { core, .. }) = &self.front
+            && let Some(replica) = &core.replica
+        {
+            let pattern = core.plan.stored_pattern(pattern);
+            replica.decoders.lock().add(pattern, decoder);
+        }
+    }
+
     /// Declares that the ids of the process declaration `name` are the open set `constant`.
     pub fn open_set(&mut self, name: &'static str, constant: &'static str) {
         if let Mode::Survey(plan) = &mut self.mode {
@@ -385,9 +398,15 @@ impl<'a> ProcessWiring<'_, 'a> {
 
     /// Runs an archetype whose label and local variables survive a crash.
     pub fn spawn_durable<A: Archetype>(mut self, archetype: A) -> Result<()> {
+        let pattern = format!("{}(_)", archetype.name());
         #[cfg(feature = "replicas")]
-        self.node.note_type::<A>(|| A::state_schema().into());
-        if let Some((core, name)) = self.storage(format!("{}(_)", archetype.name()))? {
+        {
+            self.node.note_type::<A>(|| A::state_schema().into());
+            self.node
+                .note_stored(&pattern, &|| Some(Stepper::<A>::decoder()));
+        }
+
+        if let Some((core, name)) = self.storage(pattern)? {
             self.drive(Stepper::durable(archetype, &core.wal_for(&name)?, &name)?);
         }
         Ok(())

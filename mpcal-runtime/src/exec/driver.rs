@@ -354,7 +354,7 @@ fn trace_commit(archetype: &'static str, label: &'static str) {
 /// on disk yet, so this function first waits for the write-ahead log to make those changes durable.
 ///
 /// Printing is rare. Boxing its future keeps the future of every step small.
-fn flush_prints(section: &mut Section) -> BoxFuture<'_, ()> {
+pub(crate) fn flush_prints(section: &mut Section) -> BoxFuture<'_, ()> {
     Box::pin(async move {
         section.barrier().flushed().await;
         for value in section.take_prints() {

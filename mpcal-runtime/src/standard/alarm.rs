@@ -120,6 +120,12 @@ impl<I: Data, W> Alarms<I, W> {
         })
     }
 
+    /// Returns the decoder of the stored deadlines.
+    #[cfg(feature = "replicas")]
+    pub(crate) fn decoder() -> Option<crate::wal::replicated::Decoder> {
+        crate::wal::replicated::Decoder::of(Function::<I, Deadline>::new())
+    }
+
     /// Stages a new deadline for `index`, both in the log and in the schedule.
     fn set(
         &mut self,

@@ -98,6 +98,27 @@ pub(super) fn unpack(packed: &[u8], unpacked: &mut Vec<u8>) -> Option<()> {
     (written == length).then_some(())
 }
 
+/// Passes the position and the body of each record in `stored`, which may be packed, to `visit`. Returns `None` if `stored`
+/// is malformed or `visit` returns `None`.
+#[cfg(feature = "replicas")]
+pub(super) fn for_each_body(
+    stored: &[u8],
+    positions: Positions,
+    scratch: &mut Vec<u8>,
+    mut visit: impl FnMut(u64, &[u8]) -> Option<()>,
+) -> Option<()> {
+    if positions.count == 1 {
+        return visit(positions.first, stored);
+    }
+
+    unpack(stored, scratch)?;
+    let mut rest = &scratch[..];
+    for position in positions.first..=positions.last() {
+        visit(position, take_framed(&mut rest)?)?;
+    }
+    rest.is_empty().then_some(())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -222,6 +222,13 @@ impl Wal {
                 .and_then(|content| content.descriptor.clone());
             let mut content = content.filter(|content| !content.is_empty());
             let is_stored = content.is_some();
+
+            // A follower has decoded the bytes as the program's type, which is right only if they were stored as that.
+            let is_current = stored.as_ref() == Some(types.descriptor());
+            if let Some(content) = content.as_mut().filter(|_| !is_current) {
+                content.decoded = None;
+            }
+
             let converter = if is_stored {
                 types.converter(stored.as_deref())?
             } else {
@@ -234,8 +241,8 @@ impl Wal {
 
             // A byte-level migration discards the schema, and may add fields that only the initial value supplies. They
             // must be stored before a delta refers to them, or the next migration would lack the delta's base.
-            let may_lack_fields = stored.as_ref() != Some(types.descriptor())
-                && content.as_ref().is_some_and(|content| content.has_fields());
+            let may_lack_fields =
+                !is_current && content.as_ref().is_some_and(|content| content.has_fields());
 
             // Later deltas refer to the revised encodings of opaque values, so those must be stored too.
             let open = || revision::observing(|| make(content, converter.as_ref()));
@@ -249,9 +256,7 @@ impl Wal {
             renaming_check = opaque_sets::check(name, &renamings);
             let is_converted =
                 converter.is_some() || may_lack_fields || is_revised || !renamings.is_empty();
-            if renaming_check.is_ok()
-                && (is_converted || stored.as_ref() != Some(types.descriptor()))
-            {
+            if renaming_check.is_ok() && (is_converted || !is_current) {
                 let mut entries = vec![Entry::descriptor(name, types.descriptor())];
                 if let Some(emit) = is_converted.then(|| resource.capture()).flatten() {
                     emit(&mut |change| entries.push(Entry::of(name, change)));

@@ -87,6 +87,20 @@ impl WalInner {
         }
     }
 
+    /// Appends the deferred entries, and waits until all records are flushed. Returns `false` if the log stops first.
+    async fn commit_deferred(&self) -> bool {
+        let append = |due: &[Entry]| {
+            let mut pending = self.pending.lock();
+            let is_open = !pending.closed;
+            if is_open && !due.is_empty() {
+                pending.push(due.iter().map(|entry| (&*entry.name, &*entry.change)));
+                self.notify_writer(pending);
+            }
+            is_open
+        };
+        self.deferred.drain(|_| true, append) && self.wait_flushed(self.committed()).await
+    }
+
     /// Appends a record if a requested compaction has yet to start, because the writer starts one only after a flush.
     pub(super) fn wake_for_requests(&self) {
         if self.compaction_requests.lock().is_empty() {
@@ -119,6 +133,10 @@ pub(super) async fn compact(
 
     // The snapshot may hold values that a starting node has converted since it paused the log.
     if result.is_ok() && !inner.wait_resumed().await {
+        result = Err(io::ErrorKind::Interrupted.into());
+    }
+    // A follower's standby skips the snapshot, so it would miss a conversion that no record has.
+    if result.is_ok() && inner.is_replicated() && !inner.commit_deferred().await {
         result = Err(io::ErrorKind::Interrupted.into());
     }
     let snapshot_length = result

@@ -3,6 +3,7 @@
 //! The input is the changes that are read from the log's files. The output is a typed value, when a resource claims the
 //! content.
 
+use std::any::Any;
 use std::collections::VecDeque;
 use std::io;
 use std::sync::Arc;
@@ -47,6 +48,8 @@ pub(crate) struct ResourceContent {
     is_lost: bool,
     /// `true` if any nested delta was added.
     has_nested: bool,
+    /// The result of all changes, if a follower has decoded them before it took over.
+    pub(super) decoded: Option<Arc<dyn Any + Send + Sync>>,
 }
 
 impl ResourceContent {
@@ -125,6 +128,7 @@ impl ResourceContent {
             return None;
         }
 
+        self.decoded = None;
         self.has_nested |= is_nested(change);
         match end.filter(|_| self.chunks.len() >= MAX_RECOVERED_CHUNKS) {
             Some(end) => self.extents.push(Extent::new(change, end)),
@@ -251,9 +255,18 @@ impl ResourceContent {
         with_interning(|| self.apply_to(value))
     }
 
+    /// Returns the value that a follower has decoded, if it is a `T`.
+    pub(crate) fn take_decoded<T: Clone + Send + Sync + 'static>(&mut self) -> Option<T> {
+        Some(Arc::unwrap_or_clone(self.decoded.take()?.downcast().ok()?))
+    }
+
     /// Rebuilds the value like [`take`](Self::take), or else by the stored schema. A hand-written type may replace a
     /// generated one with the same schema, but cannot apply its nested deltas.
     pub(crate) fn take_or_replay<T: Data>(&mut self, value: T) -> Option<T> {
+        if let Some(decoded) = self.take_decoded() {
+            return Some(decoded);
+        }
+
         let copy = self.has_nested.then(|| self.clone());
         self.take(value).or_else(|| {
             let mut copy = copy?;

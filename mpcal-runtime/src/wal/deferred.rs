@@ -3,7 +3,7 @@
 //! A node opens its resources one by one, and any of them may fail the schema check. If the converted values of earlier
 //! resources were already in the log, the previous version of the program could no longer open it. Descriptors and
 //! converted values therefore wait here. They are appended before the resource's first change, when a critical section
-//! first uses the log, or when the log is closed and no resource has failed to open.
+//! first uses the log, before replicas install a snapshot, or when the log is closed and no resource has failed to open.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 

@@ -206,6 +206,59 @@ impl<R: Read> LogReader<R> {
     }
 }
 
+/// The reading of a file whose records are all complete, as in a replica's store.
+#[cfg(feature = "replicas")]
+impl<'f> LogReader<io::Take<&'f mut dyn crate::host::DiskFile>> {
+    /// Creates a reader for the bytes of `file` from `offset` to `end`.
+    pub(super) fn resume(
+        file: &'f mut dyn crate::host::DiskFile,
+        offset: u64,
+        end: u64,
+    ) -> io::Result<Self> {
+        file.seek(io::SeekFrom::Start(offset))?;
+        Ok(Self {
+            at: offset,
+            ..Self::new(file.take(end - offset), end)
+        })
+    }
+
+    /// Passes the position, the resource's name and the change of each entry to `visit`, and returns the last position. The
+    /// records follow the position `after`, or belong to a snapshot if that is `None`.
+    pub(super) fn for_each_change(
+        &mut self,
+        nonce: u64,
+        after: Option<u64>,
+        visit: &mut dyn FnMut(u64, &str, &[u8]),
+    ) -> io::Result<u64> {
+        let mut last = after.unwrap_or(0);
+        let mut unpacked = Vec::new();
+        while self.at < self.length {
+            let is_next = |head: &RecordHeader| after.is_none() || head.positions.first == last + 1;
+            let Some((head, length)) = self.record(nonce)?.ok().filter(|it| is_next(&it.0)) else {
+                return Err(damaged(format!(
+                    "the record at byte {} is corrupt",
+                    self.at
+                )));
+            };
+
+            let body = &self.peek(length)?[RECORD_HEADER_LEN..][..head.length as usize];
+            let visited =
+                batch::for_each_body(body, head.positions, &mut unpacked, |at, mut rest| {
+                    while !rest.is_empty() {
+                        let (name, change) = take_entry(&mut rest)?;
+                        visit(at, name, change);
+                    }
+                    Some(())
+                });
+            visited.ok_or_else(|| unreadable(head.positions.first))?;
+
+            last = head.positions.last();
+            self.skip(length);
+        }
+        Ok(last)
+    }
+}
+
 /// The reason why the bytes at some offset are not a valid record.
 enum RecordFault {
     /// The record is incomplete in a way that a crash during a write can explain.

@@ -4,8 +4,8 @@
 //! *epoch*, recovers from its store, and then sends each batch of records through the group instead of writing it. The store
 //! refuses the commands of any other epoch, so a deposed leader's log fails as if its disk had.
 //!
-//! Followers store bytes that they never decode. They cannot compact them either, because only a typed resource can apply a
-//! delta, so the leader also sends them its snapshots.
+//! Followers store the bytes of any version of the program. They cannot compact them, because only a typed resource can apply
+//! a delta, so the leader also sends them its snapshots.
 //!
 //! | module | job |
 //! | --- | --- |
@@ -13,12 +13,16 @@
 //! | `manifest` | the state of a store apart from the contents of its files, and the rules that accept a command |
 //! | `store` | the files of one replica |
 //! | `checkpoint` | the copy of a store for another replica |
+//! | `standby`, `replay`, `decoder` | a follower's cache of the decoded values |
 //! | `tenure` | the leader's access to the group during one epoch |
 //! | `storage` | the log of one run |
 
 mod checkpoint;
 mod command;
+mod decoder;
 mod manifest;
+mod replay;
+mod standby;
 mod storage;
 mod store;
 mod tenure;
@@ -26,6 +30,9 @@ mod tenure;
 use std::io;
 
 pub use self::checkpoint::Checkpoint;
+pub(crate) use self::decoder::{Decoder, Decoders};
+pub(crate) use self::replay::{DecodedValues, ProgramTypes};
+pub(crate) use self::standby::Standby;
 pub use self::store::LogStore;
 pub(crate) use self::store::write_atomically;
 pub(crate) use self::tenure::Tenure;

@@ -1,14 +1,14 @@
 //! The rule by which Raft's leader decides whether to run the node.
 //!
 //! Once a new version has stored a value, an old one may be unable to read the log. A version therefore leads only if it was
-//! the last to write, or if a majority of the voters runs it.
+//! the last to write, or if a majority of the voters runs it. Among those replicas, one with a current standby is preferred.
 
 use super::State;
 use super::profile::Profile;
 
 pub(super) enum Candidacy {
     Claim,
-    /// This voter may lead, unlike this replica.
+    /// This voter may lead, or can start sooner than this replica.
     HandOver(u64),
     Wait,
 }
@@ -40,10 +40,11 @@ pub(super) fn decide(state: &State, stored_version: Option<u64>) -> Candidacy {
             && (stored_version == Some(profile.version) || 2 * supporter_count > voter_count)
     };
 
-    let eligible = Vec::from_iter(present.iter().filter(may_lead).map(|profile| profile.id));
-    match eligible.first() {
-        _ if eligible.contains(&state.own.id) => Candidacy::Claim,
-        Some(other) => Candidacy::HandOver(*other),
+    // A lost leader's profile stays for some heartbeats, and must not be preferred.
+    let rank = |it: &&&Profile| (it.is_loading || it.is_serving, it.id != state.own.id);
+    match present.iter().filter(may_lead).min_by_key(rank) {
+        Some(best) if best.id == state.own.id => Candidacy::Claim,
+        Some(best) => Candidacy::HandOver(best.id),
         None => Candidacy::Wait,
     }
 }

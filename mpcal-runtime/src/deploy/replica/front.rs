@@ -39,6 +39,7 @@ impl Startup<'_> {
             name: endpoint.name,
             address: endpoint.address,
             version: Default::default(),
+            decoders: Default::default(),
             reply_inlets: Default::default(),
             state: Default::default(),
             changed: Notify::new(),

@@ -47,6 +47,8 @@ pub(super) struct Profile {
     /// The last epoch that this process has claimed, or 0.
     pub(super) epoch: u64,
     pub(super) is_serving: bool,
+    /// `true` while the replica's standby is far behind or has failed, so that it would be slow to take over.
+    pub(super) is_loading: bool,
     // The remedies on the replica's command line, which apply to whichever replica leads.
     pub(super) set_aside: Vec<String>,
     pub(super) accept_loss: Vec<String>,

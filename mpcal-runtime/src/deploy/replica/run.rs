@@ -27,7 +27,7 @@ use crate::exec::driver::Counters;
 use crate::exec::node::StopHandle;
 use crate::host::{self, Channels};
 use crate::wal::Wal;
-use crate::wal::replicated::Tenure;
+use crate::wal::replicated::{Standby, Tenure};
 
 /// The time for which a replica that stops waits for the replies to the calls that it has taken.
 const CALL_GRACE: Duration = Duration::from_secs(1);
@@ -189,12 +189,15 @@ impl Launcher {
         &self,
         replica: &Arc<Replica>,
         tenure: &Arc<Tenure>,
+        standby: &mut Standby,
     ) -> Result<RunOwner, LaunchError> {
+        let decoded = standby.take();
         let path = self.front.log_path();
         let config = self.front.cluster.settings.log.clone();
         let own_tenure = tenure.clone();
         let open = async move {
-            own_tenure.open_log(&path, &config).await.map_err(|error| {
+            let opened = own_tenure.open_log(&path, &config, decoded).await;
+            opened.map_err(|error| {
                 // Only the checksums tell damage from a log that this program cannot read.
                 let is_invalid = error.kind() == io::ErrorKind::InvalidData;
                 let error = Error::from(error).about("cannot open the log");

@@ -22,7 +22,7 @@ use crate::exec::driver::Counters;
 use crate::host::{self, Boxed};
 use crate::measure;
 use crate::resource::Control;
-use crate::wal::replicated::{LogStore, Tenure};
+use crate::wal::replicated::{LogStore, ProgramTypes, Standby, Tenure};
 
 /// The time for which a founder waits for all running replicas to vote, before it makes do with a majority.
 const FOUNDING_TIME: Duration = Duration::from_secs(10);
@@ -312,8 +312,17 @@ impl Supervisor {
                 .transpose()?;
         }
 
+        let types = ProgramTypes {
+            decoders: self.replica.decoders.lock().clone(),
+            opaque_sets: self.launcher.front.plan.opaque_sets.as_slice().into(),
+        };
+        let mut standby = Standby::new(self.store.clone(), Arc::new(types));
+
         let mut total = Counters::default();
-        while let Some(turn) = self.unless_stopped(self.next_turn(&**group)).await {
+        while let Some(turn) = self
+            .unless_stopped(self.stand_by(&**group, &mut standby))
+            .await
+        {
             let Some(epoch) = turn else {
                 // The leader needs a majority until it has closed its log.
                 let has_closed = self
@@ -328,7 +337,7 @@ impl Supervisor {
             let led = tokio::select! {
                 biased;
                 () = self.leadership_lost(&**group) => Ok(Counters::default()),
-                led = self.lead(group, epoch, &mut owner) => led,
+                led = self.lead(group, epoch, &mut standby, &mut owner) => led,
             };
             if let Some(owner) = owner {
                 tracing::info!("no longer leading");
@@ -388,6 +397,33 @@ impl Supervisor {
         });
         let _ = host::timeout(FOUNDING_TIME, is_complete).await;
         Ok(())
+    }
+
+    /// Keeps `standby` up to date until the [next turn](Self::next_turn).
+    async fn stand_by(&self, group: &dyn Group, standby: &mut Standby) -> Option<u64> {
+        let set_loading = |is_loading| self.replica.update(|it| it.own.is_loading = is_loading);
+        let _reset = OnDrop(|| set_loading(false));
+        let follow = async {
+            let mut is_loading = false;
+            loop {
+                let limit = self.settings().election_timeout;
+                if host::timeout(limit, standby.catch_up()).await.is_err() {
+                    is_loading = true;
+                    set_loading(true);
+                    standby.catch_up().await;
+                }
+                if is_loading != standby.has_failed() {
+                    is_loading = !is_loading;
+                    set_loading(is_loading);
+                }
+                host::sleep(self.tick()).await;
+            }
+        };
+        tokio::select! {
+            biased;
+            turn = self.next_turn(group) => turn,
+            never = follow => never,
+        }
     }
 
     /// Waits until this replica is to claim the epoch after the returned one. Returns `None` if the processes have terminated.
@@ -454,6 +490,7 @@ impl Supervisor {
         &self,
         group: &Arc<dyn Group>,
         current: u64,
+        standby: &mut Standby,
         owner: &mut Option<RunOwner>,
     ) -> Result<Counters> {
         let claim = Tenure::claim(
@@ -472,13 +509,14 @@ impl Supervisor {
         tokio::select! {
             biased;
             () = tenure.ended() => Ok(Counters::default()),
-            outcome = self.run_node(&tenure, owner) => outcome,
+            outcome = self.run_node(&tenure, standby, owner) => outcome,
         }
     }
 
     async fn run_node(
         &self,
         tenure: &Arc<Tenure>,
+        standby: &mut Standby,
         owner: &mut Option<RunOwner>,
     ) -> Result<Counters> {
         // A deposed run fails as well. A failed confirmation ends the tenure, and with it this future.
@@ -489,7 +527,7 @@ impl Supervisor {
         };
 
         let owner = match self
-            .unless_stopped(self.launcher.launch(&self.replica, tenure))
+            .unless_stopped(self.launcher.launch(&self.replica, tenure, standby))
             .await
         {
             None => return Ok(Counters::default()),

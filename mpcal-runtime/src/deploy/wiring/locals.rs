@@ -82,12 +82,17 @@ impl<A: Archetype> DurableLocals<A> {
         name: &'static str,
         of: fn(&mut A::State) -> &mut T,
     ) -> Result<Self> {
+        let pattern = format!("{}(_).{name}", self.archetype.name());
+        let value = of(self.archetype.state_mut());
         #[cfg(feature = "replicas")]
-        process.node.note_schema::<T>();
-        if let Some((core, stored_name)) =
-            process.storage(format!("{}(_).{name}", self.archetype.name()))?
         {
-            let value = of(self.archetype.state_mut());
+            process.node.note_schema::<T>();
+            process
+                .node
+                .note_stored(&pattern, &|| super::Decoder::of(value.clone()));
+        }
+
+        if let Some((core, stored_name)) = process.storage(pattern)? {
             let stored = Durable::new(&core.wal_for(&stored_name)?, &stored_name, value.clone())?;
             *value = stored.load();
             self.archetype.on_recovery()?;

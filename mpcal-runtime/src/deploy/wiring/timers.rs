@@ -78,6 +78,10 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
 
     /// Binds an `Alarm`.
     pub fn alarm(self) -> Result<Erased<I, R, W>> {
+        #[cfg(feature = "replicas")]
+        self.node
+            .note_stored(&self.usage.own_pattern(), &|| Alarms::<I, W>::decoder());
+
         let survey = |usage: &Usage, plan: &mut Plan| {
             usage.survey_state(plan, true);
             plan.durable.extend([usage.own_pattern()]);

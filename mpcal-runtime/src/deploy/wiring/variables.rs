@@ -343,6 +343,30 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         self.whole_with(initial, |cell: C| adapt(cell))
     }
 
+    /// Gives the standby of a replica the type of a variable in one cell.
+    #[cfg(feature = "replicas")]
+    fn note_whole<C: Store>(&self, initial: &Shared<C::Stored>) {
+        if C::IS_DURABLE {
+            let decoder = || super::Decoder::of(initial.load());
+            self.node.note_stored(&self.usage.storage_name(), &decoder);
+        }
+    }
+
+    /// Gives the standby of a replica the types of a variable that may have a cell for each entry.
+    #[cfg(feature = "replicas")]
+    fn note_entries<E: Store, C: Store>(&self, initial: &Shared<C::Stored>) {
+        self.note_whole::<C>(initial);
+        if E::IS_DURABLE {
+            let decoder = || {
+                let index = I::from_value(self.usage.keys.as_ref()?.first()?).ok()?;
+                let first: E::Stored = entry(&initial.load(), &index, 1).ok()?;
+                super::Decoder::of(first)
+            };
+            let pattern = format!("{}[_]", self.usage.storage_name());
+            self.node.note_stored(&pattern, &decoder);
+        }
+    }
+
     /// Binds a variable in one cell, which the process accesses through the result of `view`.
     fn whole_with<C: Store>(
         mut self,
@@ -351,6 +375,9 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     ) -> Result<Erased<I, R, W>> {
         self.usage.provider = Provider::Variable;
         self.usage.target.is_durable = C::IS_DURABLE;
+        #[cfg(feature = "replicas")]
+        self.note_whole::<C>(initial);
+
         let survey = |usage: &Usage, plan: &mut Plan| usage.claim_plain(plan, true, C::IS_DURABLE);
         self.bind(survey, |usage, Start { core, .. }| {
             let cell = C::open(core, &usage.storage_name(), None, initial)?;
@@ -371,6 +398,9 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     ) -> Result<Erased<I, R, W>> {
         self.usage.provider = Provider::Variable;
         self.usage.target.is_durable = C::IS_DURABLE;
+        #[cfg(feature = "replicas")]
+        self.note_entries::<E, C>(initial);
+
         let survey = |usage: &Usage, plan: &mut Plan| {
             usage.claim_plain(plan, arity > 1 || usage.keys.is_none(), C::IS_DURABLE);
         };

@@ -17,7 +17,9 @@ use crate::txn::section::Section;
 use crate::value::changes::{Change, Parts};
 use crate::value::check_nesting;
 use crate::value::delta::Delta;
-use crate::wal::{ChangeEmitter, Entry, LoggedResource, ResourceContent, Wal, name_in_use};
+use crate::wal::{
+    ChangeEmitter, EncodedParts, Entry, LoggedResource, ResourceContent, Wal, name_in_use,
+};
 
 /// The durable store of an archetype's local state. It is a trait object, so that only durable archetypes compile it.
 pub(super) trait StateStore<A: Archetype>: Send + Sync {
@@ -130,22 +132,37 @@ impl<S: Serialize + Send + Sync + 'static> Cell for StateCell<S> {
 }
 
 /// Replays a state that was stored with the current type.
-fn recover<A: Archetype>(content: &ResourceContent) -> Option<A::State> {
+fn recover<A: Archetype>(content: &mut ResourceContent) -> Option<A::State> {
+    if let Some(state) = content.take_decoded() {
+        return state;
+    }
+
     let mut state = None;
-    content.for_each_delta(|delta| {
-        if let Delta::Part(index, deltas) = delta {
-            return A::apply_state_delta(state.as_mut()?, index, deltas);
-        }
-        let Delta::Flat(Change::Whole(mut whole)) = delta else {
-            return None;
-        };
-        state = Some(whole.value()?);
-        Some(())
-    })?;
+    content.for_each_delta(|delta| apply_delta::<A>(&mut state, delta))?;
     state
 }
 
+fn apply_delta<A: Archetype>(
+    state: &mut Option<A::State>,
+    delta: Delta<EncodedParts<'_>>,
+) -> Option<()> {
+    if let Delta::Part(index, deltas) = delta {
+        return A::apply_state_delta(state.as_mut()?, index, deltas);
+    }
+    let Delta::Flat(Change::Whole(mut whole)) = delta else {
+        return None;
+    };
+    *state = Some(whole.value()?);
+    Some(())
+}
+
 impl<A: Archetype> Stepper<A> {
+    /// Returns the decoder of the state that a [durable](Self::durable) stepper stores.
+    #[cfg(feature = "replicas")]
+    pub(crate) fn decoder() -> crate::wal::replicated::Decoder {
+        crate::wal::replicated::Decoder::of_deltas(apply_delta::<A>)
+    }
+
     /// Creates a stepper that logs the changes of the archetype's local state to `wal` under `name` with every step.
     ///
     /// If the log already holds a state under `name`, the archetype resumes from it. Labels and variables are matched

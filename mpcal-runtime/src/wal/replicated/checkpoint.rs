@@ -21,9 +21,9 @@ const SYNC_INTERVAL_BYTES: u64 = 4 << 20;
 
 /// A view of a store that later commands do not change.
 pub struct Checkpoint {
-    manifest: Manifest,
+    pub(super) manifest: Manifest,
     /// The files of the manifest, in its order. An open file keeps its contents when it is removed.
-    files: Vec<(PathBuf, Box<dyn DiskFile>)>,
+    pub(super) files: Vec<(PathBuf, Box<dyn DiskFile>)>,
 }
 
 impl Checkpoint {

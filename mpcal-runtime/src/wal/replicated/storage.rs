@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::sync::mpsc;
 
-use super::Tenure;
+use super::{DecodedValues, Tenure};
 use crate::host;
 use crate::host::inspection::LogPosition;
 use crate::wal::compact::Upload;
@@ -137,14 +137,20 @@ impl Tenure {
         Ok(opened)
     }
 
-    /// Opens the log for one run, in the [paused](Wal::set_paused) state. `path` names it in backups. This blocks.
+    /// Opens the log for one run, in the [paused](Wal::set_paused) state. `path` names it in backups, and `decoded`
+    /// comes from the replica's standby. This blocks.
     pub(crate) async fn open_log(
         self: &Arc<Self>,
         path: &Path,
         config: &WalConfig,
+        decoded: impl Future<Output = DecodedValues>,
     ) -> io::Result<Wal> {
         let mut opened = self.read_log(config)?;
         let mut header = opened.active.header;
+        if !opened.is_migrated {
+            decoded.await.attach(&mut opened.contents, header.nonce);
+        }
+
         let (uploads, snapshots) = mpsc::unbounded_channel();
         let inner = Arc::new(WalInner {
             uploads: Some(uploads),

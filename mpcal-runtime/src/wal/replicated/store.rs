@@ -9,6 +9,7 @@ use std::collections::btree_map::Entry;
 use std::io::{self, Read, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
@@ -30,6 +31,8 @@ pub struct LogStore {
     /// A copy of a part of the manifest, which tasks read without waiting for an fsync.
     summary: Mutex<Summary>,
     changed: Notify,
+    /// A copy of the manifest's position. It changes with each batch, so it wakes no task.
+    position: AtomicU64,
 }
 
 #[derive(Default)]
@@ -59,6 +62,7 @@ impl LogStore {
             state: Mutex::default(),
             summary: Mutex::default(),
             changed: Notify::new(),
+            position: AtomicU64::new(0),
         })
     }
 
@@ -82,6 +86,11 @@ impl LogStore {
         *self.summary.lock()
     }
 
+    /// Returns the position of the last applied record.
+    pub(super) fn position(&self) -> u64 {
+        self.position.load(Ordering::Relaxed)
+    }
+
     /// Waits until the summary satisfies `condition`.
     pub(crate) async fn wait_until(&self, condition: impl Fn(Summary) -> bool) {
         loop {
@@ -94,6 +103,7 @@ impl LogStore {
     }
 
     fn publish(&self, manifest: &Manifest) {
+        self.position.store(manifest.position, Ordering::Relaxed);
         let summary = Summary {
             epoch: manifest.epoch,
             version: manifest.version,

@@ -1,5 +1,7 @@
 //! Tests of a replicated log whose group is a single store, which applies each command at once.
 
+mod standby;
+
 use std::fs;
 use std::sync::Arc;
 
@@ -40,6 +42,16 @@ async fn claim(store: &Arc<LogStore>) -> Arc<Tenure> {
         .unwrap()
 }
 
+async fn open_log(
+    tenure: &Arc<Tenure>,
+    config: &WalConfig,
+    decoded: DecodedValues,
+) -> io::Result<Wal> {
+    tenure
+        .open_log("node.wal".as_ref(), config, async { decoded })
+        .await
+}
+
 /// Claims the next epoch, and opens the log with its only variable.
 async fn lead(store: &Arc<LogStore>) -> (Wal, Durable<Seq<i64>>) {
     let config = WalConfig::default();
@@ -48,7 +60,9 @@ async fn lead(store: &Arc<LogStore>) -> (Wal, Durable<Seq<i64>>) {
         tenure.create_log(None, &config).await.unwrap();
     }
 
-    let wal = tenure.open_log("node.wal".as_ref(), &config).await.unwrap();
+    let wal = open_log(&tenure, &config, Default::default())
+        .await
+        .unwrap();
     wal.set_paused(false);
     let numbers = Durable::new(&wal, "numbers", Seq::new()).unwrap();
     (wal, numbers)
@@ -59,6 +73,23 @@ async fn store_numbers(wal: &Wal, numbers: &mut Durable<Seq<i64>>, count: i64) -
         .await
         .unwrap();
     wal.sync().await
+}
+
+fn append_incomplete_batch(store: &LogStore) {
+    let Some(segment) = store.state.lock().manifest.segments.last().copied() else {
+        return;
+    };
+    let action = Action::Append {
+        number: segment.number,
+        offset: segment.length,
+        last: None,
+    };
+    let epoch = store.summary().epoch;
+    assert!(
+        store
+            .apply(&Command { epoch, action }.encode(b"half a record"))
+            .unwrap()
+    );
 }
 
 #[tokio::test]
@@ -85,23 +116,32 @@ async fn a_deposed_leader_gets_no_confirmation() {
 }
 
 #[tokio::test]
+async fn a_deposed_leader_prints_nothing() {
+    let directory = TempDir::new().unwrap();
+    let store = open_store(&directory);
+    let (wal, _) = lead(&store).await;
+    wal.sync().await.unwrap();
+    claim(&store).await;
+
+    let mut section = crate::Section::new(crate::value::Value::Int(1));
+    section.fence = Some(wal.clone());
+    section.print(&1_i64);
+    section.commit("show").unwrap();
+    tokio::select! {
+        biased;
+        () = crate::exec::driver::flush_prints(&mut section) => panic!("the value was printed"),
+        () = wal.stopped() => {}
+    }
+}
+
+#[tokio::test]
 async fn a_claim_discards_an_incomplete_batch() {
     let directory = TempDir::new().unwrap();
     let store = open_store(&directory);
     let (wal, mut numbers) = lead(&store).await;
     store_numbers(&wal, &mut numbers, 1).await.unwrap();
 
-    let segment = *store.state.lock().manifest.segments.last().unwrap();
-    let action = Action::Append {
-        number: segment.number,
-        offset: segment.length,
-        last: None,
-    };
-    assert!(
-        store
-            .apply(&Command { epoch: 1, action }.encode(b"half a record"))
-            .unwrap()
-    );
+    append_incomplete_batch(&store);
     assert_eq!(lead(&store).await.1.load().len(), 1);
 }
 
@@ -141,9 +181,9 @@ async fn a_damaged_file_is_neither_read_nor_copied() {
     fs::write(&path, bytes).unwrap();
 
     let tenure = claim(&store).await;
+    let config = WalConfig::default();
     assert!(
-        tenure
-            .open_log("node.wal".as_ref(), &WalConfig::default())
+        open_log(&tenure, &config, Default::default())
             .await
             .is_err()
     );

@@ -77,25 +77,41 @@ thread_local! {
     static TABLE: RefCell<Option<Table>> = const { RefCell::new(None) };
 }
 
-/// A guard that restores the table of the enclosing scope, even after a panic.
-struct Scope(Option<Table>);
+/// A table that lasts for several deserializations. During one, it holds the table of the enclosing scope.
+pub struct Interner(Option<Table>);
 
-impl Scope {
-    fn enter() -> Self {
-        Self(TABLE.replace(Some(Table::default())))
+/// A guard that exchanges an interner's table with that of the enclosing scope again, even after a panic.
+struct Scope<'i>(&'i mut Interner);
+
+impl Default for Interner {
+    fn default() -> Self {
+        Self(Some(Table::default()))
     }
 }
 
-impl Drop for Scope {
+impl Interner {
+    /// Runs `deserialize`. The opaque values that it deserializes on this thread share their memory with equal ones from
+    /// this and earlier calls.
+    pub fn scope<R>(&mut self, deserialize: impl FnOnce() -> R) -> R {
+        self.exchange();
+        let _scope = Scope(self);
+        deserialize()
+    }
+
+    fn exchange(&mut self) {
+        self.0 = TABLE.replace(self.0.take());
+    }
+}
+
+impl Drop for Scope<'_> {
     fn drop(&mut self) {
-        TABLE.set(self.0.take());
+        self.0.exchange();
     }
 }
 
 /// Runs `deserialize`. Equal opaque values that it deserializes on this thread share their memory.
 pub fn with_interning<R>(deserialize: impl FnOnce() -> R) -> R {
-    let _scope = Scope::enter();
-    deserialize()
+    Interner::default().scope(deserialize)
 }
 
 /// Returns an equal value from the current scope of [`with_interning`], or else `value`.
