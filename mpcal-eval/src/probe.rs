@@ -112,6 +112,14 @@ impl Probes {
             .collect()
     }
 
+    /// Returns the locations of the branches that have been taken.
+    pub fn taken_branches(&self) -> impl Iterator<Item = Location> + '_ {
+        self.0
+            .iter()
+            .filter(|((kind, _), probe)| *kind == ProbeKind::Branch && probe.flag.is_set())
+            .map(|((_, location), _)| *location)
+    }
+
     /// Returns the flags, for a checkpoint.
     #[must_use]
     pub fn save(&self) -> Vec<bool> {

@@ -84,11 +84,41 @@ EXTENDS Naturals, TLC
 ====";
     let report = project(model, "").expect("verify --crashes 1 m.tla", 0, PASSED);
     for finding in [
-        "m.tla:5:14: in one, no step is taken with this condition FALSE: x = 0\n",
-        "m.tla:6:14: in two, no step is taken with this condition TRUE: y = 5\n",
-        "m.tla:7:27: in three, this branch is never taken: y = 7\n",
+        "m.tla:5:14: at one, no step is taken with this condition FALSE: x = 0\n",
+        "m.tla:6:14: at two, no step is taken with this condition TRUE: y = 5\n",
+        "m.tla:7:27: at three, this branch is never taken: y = 7\n",
     ] {
         assert!(report.contains(finding), "{report}");
+    }
+}
+
+#[test]
+fn crashes_do_not_change_the_untaken_branches_of_macros() {
+    let model = r"---- MODULE m ----
+EXTENDS Naturals, TLC
+(* --mpcal m {
+  macro Add(amount) {
+    with (a = amount) {
+      if (a > 2) { sum := sum + a; } else { sum := sum + 1; };
+      either { await a = 1; } or { await a = 4; };
+    };
+  }
+  archetype A(first) variables sum = 0; {
+    work: with (n = first) { if (n = 1) { Add(n); } else { Add(n + 2); }; if (sum = 77) { sum := 1; }; };
+  }
+  process (one = 1) == instance A(1);
+  process (two = 2) == instance A(2);
+} *)
+====";
+    let project = project(model, "");
+    for crash_count in [0, 1] {
+        project.expect(
+            &format!("verify --crashes {crash_count} m.tla"),
+            0,
+            "1 vacuity finding:
+    m.tla:11:79: at work, no step is taken with this condition TRUE: sum = 77
+",
+        );
     }
 }
 

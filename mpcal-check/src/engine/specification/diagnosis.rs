@@ -176,7 +176,8 @@ impl Specification {
             false => vacuity.add_probes(program.probes(), sources),
         }
         vacuity.findings.retain(|finding| !is_termination(finding));
-        vacuity.restate(&self.spec, sources);
+        let map = self.context.shown_view().map(|view| &view.map);
+        vacuity.restate(&self.spec, sources, program.probes(), map);
         if self.has_constrained_liveness() && report.is_exhaustive() {
             self.add_cut_offs(&mut vacuity);
         }
