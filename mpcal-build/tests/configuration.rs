@@ -8,6 +8,7 @@ mod crashes;
 mod distribute;
 mod effects;
 mod events;
+mod growth;
 mod history;
 mod libraries;
 mod links;

@@ -103,6 +103,9 @@ pub(crate) type Eval<T = ValueId> = Result<T, Failed>;
 /// The amount of [work](Machine::work) between two checks of the time and memory limits.
 const CHECK_INTERVAL: u64 = 1 << 14;
 
+/// The message of an evaluation that has reached [`Machine::pause_at`].
+pub(crate) const PAUSED: &str = "the evaluation is paused";
+
 /// The number of stack bytes that an evaluation may use: half the stack size of the checker's threads.
 const MAX_STACK_BYTES: usize = 64 << 20;
 
@@ -151,6 +154,8 @@ pub(crate) struct Machine {
     pub(crate) keeps_arguments: bool,
     /// `true` if an alternative of the next-state relation that fails merely has no successor.
     pub(crate) skips_failures: bool,
+    /// `true` if actions bypass their memo tables, which yield no solution until they have recorded all.
+    pub(crate) streams_solutions: bool,
     /// `true` to fail wherever the generated Rust fails, even if TLC would not evaluate the failing part.
     pub(crate) is_strict: bool,
     /// `true` for an MPCal model. Plain PlusCal keeps the verdicts of TLC.
@@ -177,6 +182,9 @@ pub(crate) struct Machine {
     next_check: u64,
     /// The value of `work` at which the evaluation is abandoned.
     work_limit: u64,
+    /// The value of `work` after which the evaluation stops with the message [`PAUSED`]. Unlike `work_limit`, it does
+    /// not mark the evaluation as speculative.
+    pub(crate) pause_at: u64,
     stack_base: usize,
     error: Option<Error>,
     /// The errors of the arguments that could not be evaluated, by the index of the local that is their parameter.
@@ -221,6 +229,7 @@ impl Machine {
             traced_arguments: Vec::new(),
             keeps_arguments: false,
             skips_failures: false,
+            streams_solutions: false,
             is_strict: false,
             is_mpcal: spec
                 .marks
@@ -238,6 +247,7 @@ impl Machine {
             work: 0,
             next_check: CHECK_INTERVAL,
             work_limit: u64::MAX,
+            pause_at: u64::MAX,
             stack_base: 0,
             error: None,
             deferred: HashMap::default(),
@@ -373,6 +383,8 @@ impl Machine {
         self.next_check = (self.work + CHECK_INTERVAL).min(self.work_limit);
         let reason = if self.work >= self.work_limit {
             Some("the evaluation is too expensive".to_owned())
+        } else if self.work >= self.pause_at {
+            Some(PAUSED.to_owned())
         } else {
             self.run.stop_reason(&self.store, &self.shared.store)
         };

@@ -213,6 +213,10 @@ pub(crate) struct SpecificationContext {
     shows_alias: AtomicBool,
     /// `true` during a breadth-first search, in which `Worker::steps` only repeats steps that `Worker::expand` has taken.
     is_breadth_first: AtomicBool,
+    /// `true` during a search that may [check successors early](Evaluator::compute_until).
+    looks_ahead: AtomicBool,
+    /// The states whose successors have ended at one that has failed such a check.
+    failed_ahead: Mutex<Vec<Vec<u32>>>,
     /// `true` during a depth-first search of a specification with side effects, which may expand a state repeatedly.
     mutes_revisits: AtomicBool,
     /// The states that such a search has expanded.
@@ -472,6 +476,8 @@ impl Specification {
             initial_exclusions: Mutex::default(),
             shows_alias: AtomicBool::new(options.alias),
             is_breadth_first: AtomicBool::new(false),
+            looks_ahead: AtomicBool::new(false),
+            failed_ahead: Mutex::default(),
             mutes_revisits: AtomicBool::new(false),
             expanded: Mutex::default(),
             witness_counts: checks
@@ -618,6 +624,17 @@ impl Specification {
             Ordering::Relaxed,
         );
         self.context.expanded.lock().clear();
+
+        // A declared view or symmetry can identify a violating successor with a harmless state, which TLC then skips.
+        let looks_ahead = matches!(search.way, Strategy::BreadthFirst)
+            && !(has_effects || self.context.program.is_stateful() || self.context.uses_stack)
+            && continuation.is_none()
+            && self.spec.view.is_none()
+            && self.spec.symmetry.is_none();
+        self.context
+            .looks_ahead
+            .store(looks_ahead, Ordering::Relaxed);
+        self.context.failed_ahead.lock().clear();
         *self.context.growth.lock() = Growth::default();
 
         if let (Strategy::Walks(walks), true) = (search.way, self.samples_steps()) {

@@ -22,6 +22,9 @@ pub struct Expansion {
     pub(crate) wants_actions: bool,
     /// `true` if the search ends at the first deadlock, so that a worker may skip the later states of the batch.
     pub(crate) ends_at_deadlock: bool,
+    /// `true` if the status [`Failure::Invariant`] of a state with transitions means that the last successor violates
+    /// the invariant, and that the worker has omitted the later ones.
+    pub(crate) looks_ahead: bool,
     /// The action of each transition in `steps`.
     pub(crate) actions: Vec<Action>,
     /// The number of successors that count as generated but are not in `steps`, because a constraint dropped them.
@@ -61,6 +64,7 @@ impl Expansion {
         self.steps.len = 0;
         self.actions.clear();
         self.uncounted = 0;
+        self.looks_ahead = false;
     }
 
     /// Records the outgoing transitions of the next state in the batch that is being expanded.

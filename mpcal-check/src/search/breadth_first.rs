@@ -22,7 +22,6 @@ pub(crate) use self::continuation::Continuation;
 use self::counterexample::FailedState;
 use crate::model::deltas::ComponentChanges;
 use crate::model::expansion::Expansion;
-use crate::model::fingerprint::Fingerprint;
 use crate::model::system::{Action, Failure, StateStatus, StateVector, System, Worker};
 use crate::search::dump::Dump;
 use crate::search::limits::{
@@ -105,8 +104,7 @@ struct BreadthFirstSearch<'s, 'm, S: System> {
     /// The violation or error to report, if the search has found one. If several states of a level fail, the state that
     /// was dequeued first is reported.
     failure: Mutex<Option<FailedState>>,
-    /// If the system checks states on discovery: for each block with a failure, the position of the failing state, and
-    /// the block's states from that one on.
+    /// For each batch with a failure: the position of the failing state, and its block's states from that one on.
     unchecked: Mutex<Vec<(usize, Vec<u32>)>>,
     /// The monitor for which the search records the behaviour graph, if any.
     liveness: Option<Mutex<&'s mut LivenessMonitor<'m, S>>>,
@@ -357,11 +355,13 @@ where
     // Reads the coverage first, because reconstructing a counterexample executes steps again and would count them
     // twice.
     let taken = taken(&workers);
+    let first_failure = search.failure.get_mut().as_ref();
+    let is_ahead = first_failure.is_some_and(|failed| failed.is_ahead);
     let failure = search.counterexample(&mut frontiers, &mut workers[0], &to_error)?;
     search.report_violations(&to_error)?;
     if let Some(counterexample) = failure
         .as_ref()
-        .filter(|_| system.checks_states_on_discovery())
+        .filter(|_| is_ahead || system.checks_states_on_discovery())
     {
         depth = depth.max(counterexample.steps.len() as u64 + 1);
     }
@@ -584,22 +584,27 @@ where
                 Err(_) => true,
             };
             let failed = view.expansion.statuses.iter().position(is_failure);
+            let is_ahead = failed.is_some_and(|at| {
+                let status = &view.expansion.statuses[at];
+                view.expansion.looks_ahead && matches!(status, (Err(Failure::Invariant(_)), 1..))
+            });
             if let Some(at) = failed {
-                let failure = view.expansion.statuses[at].0.clone().err();
-                self.fail(
-                    from + done + at,
-                    view.expansion.keys[at],
-                    states[at],
-                    failure,
-                );
-            }
-            let is_deadlock = failed.is_some_and(|at| view.expansion.statuses[at].0.is_ok());
-            let ends_block = is_deadlock && self.system.has_slow_deadlocks();
-            let last = failed.filter(|_| self.system.checks_states_on_discovery());
-            if let Some(at) = last {
+                self.fail(FailedState {
+                    position: from + done + at,
+                    key: view.expansion.keys[at],
+                    state: states[at].to_vec(),
+                    failure: view.expansion.statuses[at].0.clone().err(),
+                    is_ahead,
+                });
+                // The successor that another thread reports early may be one of these states.
                 self.unchecked
                     .lock()
                     .push((from + done + at, block[done + at..].concat()));
+            }
+            let is_deadlock = failed.is_some_and(|at| view.expansion.statuses[at].0.is_ok());
+            let ends_block = is_deadlock && self.system.has_slow_deadlocks();
+            let last = failed.filter(|_| is_ahead || self.system.checks_states_on_discovery());
+            if let Some(at) = last {
                 states = &states[..=at];
             }
             deduplicator.enqueue_new(states, view, &self.visited, next)?;
@@ -756,24 +761,15 @@ where
         }
     }
 
-    /// Records that `state` has failed, and stops the search. `position` is the number of states that were dequeued
-    /// before it in the current level. If several states fail, the one with the lowest position is kept.
-    fn fail(
-        &self,
-        position: usize,
-        key: Fingerprint,
-        state: &StateVector,
-        failure: Option<Failure>,
-    ) {
+    /// Records that a state has failed, and stops the search. If several fail, the one with the lowest position is kept.
+    fn fail(&self, failed: FailedState) {
         self.deadline.watch.set();
         let mut first = self.failure.lock();
-        if first.as_ref().is_none_or(|first| position < first.position) {
-            *first = Some(FailedState {
-                position,
-                key,
-                state: state.to_vec(),
-                failure,
-            });
+        if first
+            .as_ref()
+            .is_none_or(|first| failed.position < first.position)
+        {
+            *first = Some(failed);
         }
         self.stop.store(true, Ordering::Relaxed);
     }

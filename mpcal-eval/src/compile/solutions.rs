@@ -92,7 +92,8 @@ pub(super) fn memoized(
 ) -> Eval<bool> {
     // An action's key covers only the current state, and a solution includes the whole trail. Both would be wrong after
     // an earlier conjunct has written a slot.
-    if m.skips(site) || !m.state.trail.is_empty() || m.memo.is_tracing || m.skips_failures {
+    let bypasses_tables = m.memo.is_tracing || m.skips_failures || m.streams_solutions;
+    if m.skips(site) || !m.state.trail.is_empty() || bypasses_tables {
         return action.run(m, next);
     }
     if m.sampler.is_active {

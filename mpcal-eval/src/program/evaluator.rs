@@ -2,6 +2,7 @@
 
 mod abstraction;
 mod decoding;
+mod lookahead;
 mod processes;
 mod restart;
 mod walks;
@@ -39,6 +40,8 @@ pub struct Evaluator {
     /// The current state, or an empty vector if there is none.
     loaded: Vec<u32>,
     found: Successors,
+    /// The work on one state's successors after which they are first [inspected](Self::compute_until).
+    lookahead_work: u64,
     digests: Digests,
     /// The replacement of `digests` for a program with an inferred reduction.
     canonicalizer: Canonicalizer,
@@ -174,6 +177,7 @@ impl Evaluator {
             load_count: 0,
             loaded: Vec::new(),
             found,
+            lookahead_work: lookahead::MIN_WORK,
             digests,
             canonicalizer: Canonicalizer::default(),
             has_digests: false,
@@ -344,6 +348,7 @@ impl Evaluator {
         let found = &mut self.found;
         m.memo.pending.clear();
         let computed = m.enter(|m| m.tick().and_then(|()| next.run(m, collect)));
+        m.pause_at = u64::MAX;
         let words = std::mem::take(&mut m.memo.pending);
         let decoded = m.enter(|m| found.decode(m, &words, labels));
         m.memo.pending = words;

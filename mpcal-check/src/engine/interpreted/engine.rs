@@ -190,11 +190,13 @@ impl Engine {
         &mut self,
         context: &SpecificationContext,
         evaluator: &mut Evaluator,
+        state: &StateVector,
         actions: &mut Vec<Action>,
     ) -> Result<StateStatus, Failure> {
         let mut status = StateStatus::MayEnd;
         for process in 0..self.taken.len() {
-            let section = evaluator.run_process(process);
+            let section =
+                context.look_ahead(evaluator, state, |evaluator| evaluator.run_process(process));
             let count = evaluator.successors().len() - actions.len();
             for way in 0..count as u32 {
                 actions.push(Action {
@@ -207,7 +209,7 @@ impl Engine {
                 self.shared
                     .step_failure(context, evaluator, process, &error)
             })?;
-            if let Some(section) = section {
+            if let Some(section) = section.continue_ok()? {
                 self.taken[process][section] += count as u64;
                 status = StateStatus::Goes;
             }
@@ -257,7 +259,7 @@ impl FastWorker for Engine {
                 evaluator.push_successor(next);
                 Ok(())
             })?,
-            None => self.run_processes(context, evaluator, actions)?,
+            None => self.run_processes(context, evaluator, state, actions)?,
         };
 
         // A state without steps is a deadlock unless it only waits for further requests.

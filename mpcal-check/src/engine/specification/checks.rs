@@ -5,6 +5,7 @@
 //!
 //! Random walks have a separate copy of this logic in `walks/walker.rs`, which must apply every new kind of check too.
 
+use std::ops::ControlFlow;
 use std::sync::atomic::Ordering;
 
 use mpcal_eval::{Check, Error, ErrorKind, Evaluator, Temporal};
@@ -206,17 +207,66 @@ impl SpecificationContext {
         Ok(())
     }
 
+    /// Runs `compute`, which adds to the successors of `state`. A long enumeration may end at a successor that fails a
+    /// check, and the result is then `Break` with [`Failure::Invariant`]. If the check is an action property, the worker
+    /// reports that in its place when it checks the step.
+    #[inline]
+    pub(crate) fn look_ahead<T>(
+        &self,
+        evaluator: &mut Evaluator,
+        state: &StateVector,
+        compute: impl Fn(&mut Evaluator) -> Result<T, Error>,
+    ) -> Result<ControlFlow<Failure, T>, Error> {
+        // A trace may need any step of a state, unless the search itself has ended that enumeration.
+        let has_failed = || self.failed_ahead.lock().iter().any(|other| other == state);
+        let looks_ahead =
+            self.looks_ahead.load(Ordering::Relaxed) && (!evaluator.is_muted() || has_failed());
+        if !looks_ahead {
+            return compute(evaluator).map(ControlFlow::Continue);
+        }
+
+        evaluator.compute_until(compute, |evaluator| {
+            let check = self.failing_check(evaluator)?;
+            self.failed_ahead.lock().push(state.to_vec());
+            Some(Failure::Invariant(check.name.clone()))
+        })
+    }
+
+    /// Returns the first check that the selected step or its target fails.
+    #[cold]
+    fn failing_check(&self, evaluator: &mut Evaluator) -> Option<&Check> {
+        let checks = self.program.checks();
+        let invariant = checks
+            .invariants
+            .iter()
+            .find(|check| evaluator.holds_next(check.predicate) == Ok(false));
+        invariant.or_else(|| {
+            checks
+                .steps
+                .iter()
+                .find(|check| evaluator.holds(check.predicate) == Ok(false))
+        })
+    }
+
     /// Computes the successors of the current state from the next-state relation.
     #[inline]
     pub(super) fn compute_successors(
         &self,
         evaluator: &mut Evaluator,
+        state: &StateVector,
     ) -> Result<StateStatus, Failure> {
         let computed = match &self.history {
-            None => evaluator.compute_successors(),
-            Some(history) => history.compute_successors(evaluator),
+            None => {
+                evaluator.clear_successors();
+                self.look_ahead(evaluator, state, Evaluator::compute_successors)
+            }
+            Some(history) => history
+                .compute_successors(evaluator)
+                .map(ControlFlow::Continue),
         };
-        computed.map_err(|error| self.step_failure(evaluator, &error))?;
+        computed
+            .map_err(|error| self.step_failure(evaluator, &error))?
+            .continue_ok()?;
         if evaluator.successors().is_empty() {
             return Ok(self.blocked_status(evaluator));
         }

@@ -182,7 +182,7 @@ impl SpecificationWorker {
 
         let status = match engine {
             Some(engine) => engine.compute_successors(context, evaluator, state, actions),
-            None => context.compute_successors(evaluator),
+            None => context.compute_successors(evaluator, state),
         };
         if let Some(batch) = batch.as_mut().filter(|_| !evaluator.is_muted()) {
             batch.count_generated(evaluator.successors());
@@ -572,6 +572,7 @@ impl Worker for SpecificationWorker {
                 }
             }
             expansion.actions = actions;
+            expansion.looks_ahead = true;
             expansion.uncounted = std::mem::take(&mut self.uncounted);
         })
     }

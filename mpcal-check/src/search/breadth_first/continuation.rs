@@ -60,6 +60,7 @@ where
                 key,
                 state,
                 failure: None,
+                is_ahead: false,
             };
             let is_late = !is_initial && self.deadline.stops(self.system);
             let trace = if is_late {

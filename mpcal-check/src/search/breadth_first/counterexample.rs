@@ -24,6 +24,8 @@ pub(super) struct FailedState {
     pub(super) state: Vec<u32>,
     /// The failure, or `None` for a deadlock.
     pub(super) failure: Option<Failure>,
+    /// `true` if not this state but its last successor violates the invariant. That successor is in the frontier.
+    pub(super) is_ahead: bool,
 }
 
 impl<S: System> BreadthFirstSearch<'_, '_, S>
@@ -41,10 +43,14 @@ where
         let Some(failed) = self.failure.lock().take() else {
             return Ok(None);
         };
-        let mut found = self.trace_to(&failed, worker, to_error)?;
-        if let Some(earlier) = self
-            .first_invalid_state(frontiers, worker)
-            .map_err(to_error)?
+        let mut found = match failed.is_ahead {
+            true => None,
+            false => self.trace_to(&failed, worker, to_error)?,
+        };
+        if (failed.is_ahead || self.system.checks_states_on_discovery())
+            && let Some(earlier) = self
+                .first_invalid_state(frontiers, worker)
+                .map_err(to_error)?
             && earlier.state != failed.state
         {
             found = self.trace_to(&earlier, worker, to_error)?.or(found);
@@ -87,6 +93,7 @@ where
                         key,
                         state,
                         failure: Some(failure),
+                        is_ahead: false,
                     }));
                 }
             }

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use mpcal_values::EvalError;
 
 use super::BreadthFirstSearch;
+use super::counterexample::FailedState;
 use crate::model::deltas::ComponentChanges;
 use crate::model::system::{StateVector, System, Worker};
 use crate::store::frontier::Frontier;
@@ -94,7 +95,13 @@ where
                 if self.deadline.is_abandoned(self.system) {
                     self.stop_at_limit();
                 } else {
-                    self.fail(0, keys[at], states[at], Some(failure));
+                    self.fail(FailedState {
+                        position: 0,
+                        key: keys[at],
+                        state: states[at].to_vec(),
+                        failure: Some(failure),
+                        is_ahead: false,
+                    });
                 }
             }
         }

@@ -45,6 +45,7 @@ impl Evaluator {
             Ok(Some(section))
         });
         m.is_strict = false;
+        m.pause_at = u64::MAX;
 
         if !m.memo.pending.is_empty() {
             let words = std::mem::take(&mut m.memo.pending);
