@@ -39,6 +39,7 @@ pub use self::interpreter::section::{Successors, Transition};
 pub use self::interpreter::validation::crashes::{
     AccessKind, CrashEvidence, CrashState, Crashes, CutQueue, QueueFate,
 };
+pub use self::interpreter::validation::direct::InvariantMonitor;
 pub use self::interpreter::validation::effects::{EffectCost, Effects};
 pub use self::interpreter::validation::isolation::{Isolated, IsolatedStep};
 pub use self::spec::{SpecCompilation, SpecOptions, proof};

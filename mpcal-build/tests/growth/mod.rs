@@ -1,5 +1,6 @@
 //! Tests of inputs whose cost must stay in proportion to their size.
 
+mod invariants;
 mod successors;
 
 use crate::project::Project;

@@ -24,6 +24,7 @@ use std::collections::BinaryHeap;
 use std::rc::Rc;
 
 use foldhash::HashMap;
+use mpcal_exec::InvariantMonitor;
 
 use self::cut::{Cut, Ranking};
 use self::node_crashes::NodeAction;
@@ -238,6 +239,7 @@ pub(super) struct TraceSearch<'m> {
     undone_checks: UndoneChecks,
     /// The latest retained node with each [key](NodeContents::key), for detecting duplicates.
     seen: HashMap<(u64, u64), usize>,
+    monitors: Vec<InvariantMonitor>,
     nodes: Vec<SearchNode>,
     /// The index of the first node that has not been considered for dropping its state.
     first_retained: usize,
@@ -371,6 +373,7 @@ impl<'m> TraceSearch<'m> {
             merges: MergeReplay::default(),
             undone_checks: UndoneChecks::default(),
             seen: HashMap::default(),
+            monitors: Vec::new(),
             nodes: Vec::new(),
             first_retained: 0,
             queue: BinaryHeap::new(),
@@ -673,7 +676,7 @@ impl<'m> TraceSearch<'m> {
         if path.violation.is_none() {
             path.violation = self
                 .model
-                .check_invariants(&state)
+                .check_invariants(&state, &mut self.monitors)
                 .err()
                 .map(|failure| Rc::new((taken, failure)));
         }

@@ -145,9 +145,13 @@ impl Program {
                 index,
                 variables: variables.clone(),
                 span,
+                clause: None,
             };
             let mut claims = match compiled {
-                CompiledClause::State(index) => vec![Obligation::Always(predicate(index))],
+                CompiledClause::State(index) => vec![Obligation::Always(Predicate {
+                    clause: Some(Arc::new(clause.clone())),
+                    ..predicate(index)
+                })],
                 CompiledClause::Steps(all) => all
                     .into_iter()
                     .map(|(a, v)| Obligation::Steps(predicate(a), v.map(predicate)))

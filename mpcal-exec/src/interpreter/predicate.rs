@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use mpcal_compiler::base::source::Span;
 use mpcal_compiler::base::stack::with_stack;
-use mpcal_compiler::ir::resolved::{Expr, ExprKind, VariableId};
+use mpcal_compiler::ir::resolved::{Clause, Expr, ExprKind, VariableId};
 use mpcal_eval::Probes;
 use mpcal_eval::embedded::Session;
 use mpcal_values::Value;
@@ -28,6 +28,8 @@ pub struct Predicate {
     pub(crate) variables: Arc<[usize]>,
     /// The formula that the expression is part of.
     pub(crate) span: Span,
+    /// The source of the expression, if that is a whole clause of an invariant.
+    pub(crate) clause: Option<Arc<Clause>>,
 }
 
 impl Predicate {
@@ -263,6 +265,7 @@ impl Program {
                 index,
                 variables: mentioned.clone(),
                 span: e.span,
+                clause: None,
             };
             indices.into_iter().zip(list).map(predicate).collect()
         };

@@ -11,7 +11,10 @@ use foldhash::HashMap;
 use foldhash::fast::FixedState;
 use imbl::{OrdMap, Vector};
 use mpcal_compiler::Sources;
-use mpcal_exec::{AccessKind, CrashState, Effects, Process, Program, State, StateView, Transition};
+use mpcal_exec::{
+    AccessKind, CrashState, Effects, InvariantMonitor, Process, Program, State, StateView,
+    Transition,
+};
 use mpcal_values::Value;
 use mpcal_values::steps::Access;
 
@@ -249,17 +252,30 @@ impl Interpreted {
             .is_reset(&state.processes[n], self.process(n))
     }
 
-    /// Evaluates the invariants in `state` and returns the first failure.
-    pub(crate) fn check_invariants(&self, state: &TraceState) -> Result<(), Failure> {
+    /// Evaluates the invariants in `state` and returns the first failure. `monitors` starts empty, and saves work if
+    /// the caller passes it again with a similar state.
+    pub(crate) fn check_invariants(
+        &self,
+        state: &TraceState,
+        monitors: &mut Vec<InvariantMonitor>,
+    ) -> Result<(), Failure> {
         let shared = &self.shared;
-        for invariant in shared.invariants.iter().map(|at| &shared.predicates[*at]) {
+        monitors.resize_with(shared.invariants.len(), InvariantMonitor::default);
+
+        for (at, monitor) in shared.invariants.iter().zip(monitors) {
+            let invariant = &shared.predicates[*at];
             let PredicateKind::State(predicate) = &invariant.kind else {
                 continue;
             };
             if shared.program.may_read_world(predicate) {
                 continue;
             }
-            let holds = shared.program.evaluate(predicate, &state.view()).holds;
+
+            let view = state.view();
+            if monitor.establishes(&shared.program, predicate, &view) {
+                continue;
+            }
+            let holds = shared.program.evaluate(predicate, &view).holds;
             if !holds.map_err(|fault| shared.evaluation_failure(&invariant.name, &fault))? {
                 return Err(Failure::Invariant(invariant.name.clone()));
             }

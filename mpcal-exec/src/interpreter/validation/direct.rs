@@ -8,7 +8,9 @@
 //! then evaluates that expression with `mpcal-eval`.
 
 mod builtins;
+mod invariants;
 mod memo;
+mod reads;
 mod sets;
 mod updates;
 mod witnesses;
@@ -19,7 +21,9 @@ use std::sync::OnceLock;
 use mpcal_values::operators as rt;
 use mpcal_values::{EvalError, Function, Seq, Set, Value};
 
+pub use self::invariants::InvariantMonitor;
 pub(crate) use self::memo::Memo;
+use self::reads::{Read, is_place};
 pub(crate) use self::sets::Elements;
 pub(crate) use self::updates::{is_name, mentions};
 pub(crate) use self::witnesses::witnesses;
@@ -97,6 +101,8 @@ pub(crate) struct Direct<'e> {
     memo: Option<&'e Memo>,
     /// The inputs that have been read so far, with their values.
     read_inputs: RefCell<Vec<(Input, &'e Value)>>,
+    /// The parts of the inputs that have been read, if they are tracked.
+    reads: Option<RefCell<Vec<Read>>>,
     /// The number of elements visited and operators called so far.
     work: usize,
     /// The names that are in scope, innermost last.
@@ -109,10 +115,18 @@ pub(crate) struct Direct<'e> {
 impl<'e> Direct<'e> {
     pub(crate) fn new(context: &'e EvalContext<'_>) -> Self {
         Self {
-            program: context.program,
-            scope: context,
             memo: context.replay.as_ref().map(|replay| &replay.memo),
+            ..Self::in_scope(context.program, context)
+        }
+    }
+
+    fn in_scope(program: &'e Program, scope: &'e dyn Scope) -> Self {
+        Self {
+            program,
+            scope,
+            memo: None,
             read_inputs: RefCell::default(),
+            reads: None,
             work: 0,
             names: Vec::new(),
             depth: 0,
@@ -125,6 +139,8 @@ impl<'e> Direct<'e> {
     }
 
     fn input_value(&self, input: Input) -> Option<&'e Value> {
+        self.track_whole(input);
+
         let mut read = self.read_inputs.borrow_mut();
         if let Some(&(_, value)) = read.iter().find(|(other, _)| *other == input) {
             return Some(value);
@@ -252,6 +268,9 @@ impl<'e> Direct<'e> {
     /// Calls `look` with the value of `e`. A stored value, or an entry of one, is not cloned.
     #[inline]
     fn inspect<T>(&mut self, e: &'e Expr, look: impl FnOnce(&Value) -> Outcome<T>) -> Outcome<T> {
+        if self.reads.is_some() && is_place(e) {
+            return look(self.tracked_value(e)?);
+        }
         if let Some(value) = self.stored(e) {
             return look(value);
         }
@@ -538,24 +557,26 @@ impl<'e> Direct<'e> {
         };
         elements.any(|element| {
             self.scoped(|this| {
-                match (&element, is_tuple) {
-                    (_, false) => this.names.push((names[0], Meaning::Value(element.clone()))),
-                    (Value::Seq(parts), true) if parts.len() == names.len() => {
-                        this.names.extend(
-                            names
-                                .iter()
-                                .copied()
-                                .zip(parts.iter().cloned().map(Meaning::Value)),
-                        );
-                    }
-                    (_, true) => return Err(Declined),
-                }
+                this.bind_element(names, *is_tuple, &element)?;
                 chosen.push(element);
                 let is_found = this.any_of(rest, chosen, visit);
                 chosen.pop();
                 is_found
             })
         })
+    }
+
+    /// Binds one name to `element`, or a tuple of names to its components.
+    fn bind_element(&mut self, names: &[BoundId], is_tuple: bool, element: &Value) -> Outcome<()> {
+        match (element, is_tuple) {
+            (_, false) => self.names.push((names[0], Meaning::Value(element.clone()))),
+            (Value::Seq(parts), true) if parts.len() == names.len() => {
+                let meanings = parts.iter().cloned().map(Meaning::Value);
+                self.names.extend(names.iter().copied().zip(meanings));
+            }
+            (_, true) => return Err(Declined),
+        }
+        Ok(())
     }
 }
 

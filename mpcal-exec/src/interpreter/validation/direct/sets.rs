@@ -9,6 +9,7 @@ use mpcal_values::operators as rt;
 use mpcal_values::{Function, Set, Value};
 
 use super::builtins::length;
+use super::reads::is_place;
 use super::{Declined, Direct, Outcome};
 use crate::constants::SymbolExt;
 
@@ -16,7 +17,7 @@ use crate::constants::SymbolExt;
 const MAX_BUILT: usize = 1 << 12;
 
 /// The elements of a finite set, in ascending order.
-#[derive(Clone)]
+#[derive(Clone, PartialEq)]
 pub(crate) enum Elements {
     /// The first of some consecutive integers, and their number.
     Range(i64, usize),
@@ -28,6 +29,16 @@ impl Elements {
         match self {
             Self::Range(_, len) => *len,
             Self::Set(set) => set.len(),
+        }
+    }
+
+    pub(super) fn contains(&self, element: &Value) -> bool {
+        match (self, element) {
+            (Self::Range(first, len), Value::Int(number)) => {
+                number >= first && number.abs_diff(*first) < *len as u64
+            }
+            (Self::Range(..), _) => false,
+            (Self::Set(set), _) => set.contains(element),
         }
     }
 
@@ -136,6 +147,12 @@ impl<'e> Direct<'e> {
                 let first = self.integer(&bounds[0])?;
                 let last = self.integer(&bounds[1])?;
                 Ok(Elements::Range(first, range_len(first, last)?))
+            }
+            ExprKind::Builtin(op, operands) if op.id == Op::Domain => {
+                self.inspect(&operands[0], |function| match function {
+                    Value::Seq(items) => Ok(Elements::Range(1, items.len())),
+                    _ => Ok(Elements::Set(rt::value_domain(function)?)),
+                })
             }
             _ => self.set(set).map(Elements::Set),
         }
@@ -328,6 +345,9 @@ impl<'e> Direct<'e> {
                 (Op::Range, [first, last], Value::Int(number)) => {
                     Ok((self.integer(first)?..=self.integer(last)?).contains(number))
                 }
+                (Op::Domain, [function], _) if self.reads.is_some() && is_place(function) => Ok(
+                    rt::in_domain(element, self.tracked_keys(function, element)?)?,
+                ),
                 (Op::Domain, [function], _) => {
                     self.inspect(function, |value| Ok(rt::in_domain(element, value)?))
                 }
@@ -386,6 +406,10 @@ impl<'e> Direct<'e> {
                     }),
                 }
             }
+            _ if self.reads.is_some() && is_place(set) => match self.tracked_keys(set, element)? {
+                Value::Set(elements) => Ok(rt::member(element, elements)?),
+                _ => Err(Declined),
+            },
             _ => Ok(rt::member(element, &self.set(set)?)?),
         }
     }
