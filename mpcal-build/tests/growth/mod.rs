@@ -1,6 +1,7 @@
 //! Tests of inputs whose cost must stay in proportion to their size.
 
 mod invariants;
+mod searches;
 mod successors;
 
 use crate::project::Project;

@@ -13,7 +13,7 @@ use mpcal_eval::embedded::{Builder, Expressions, Settings};
 use super::inputs::{Input, Inputs};
 use super::program::Program;
 use crate::interpreter::lowering::lower::{Lowering, Target};
-use crate::interpreter::validation::direct::ConstantOperators;
+use crate::interpreter::validation::direct::{ConstantOperators, Indexes};
 use crate::interpreter::validation::pruning::ArmAccesses;
 use crate::terms::term;
 
@@ -22,6 +22,7 @@ use crate::terms::term;
 pub(crate) struct SectionCode {
     pub(crate) expressions: Expressions,
     pub(crate) constant_operators: ConstantOperators,
+    pub(crate) indexes: Indexes,
     /// The table for matching logged steps, once it is needed.
     pub(crate) arm_accesses: OnceLock<ArmAccesses>,
     /// The steps and parameters that nodes lack, once they are needed.
@@ -166,6 +167,7 @@ impl SectionCode {
         Self {
             expressions,
             constant_operators: ConstantOperators::new(model, &inputs),
+            indexes: Indexes::default(),
             arm_accesses: OnceLock::new(),
             history: OnceLock::new(),
             entries,

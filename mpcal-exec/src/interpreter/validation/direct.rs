@@ -8,6 +8,7 @@
 //! then evaluates that expression with `mpcal-eval`.
 
 mod builtins;
+mod index;
 mod invariants;
 mod memo;
 mod reads;
@@ -21,12 +22,14 @@ use std::sync::OnceLock;
 use mpcal_values::operators as rt;
 use mpcal_values::{EvalError, Function, Seq, Set, Value};
 
+pub(crate) use self::index::Indexes;
 pub use self::invariants::InvariantMonitor;
 pub(crate) use self::memo::Memo;
 use self::reads::{Read, is_place};
 pub(crate) use self::sets::Elements;
 pub(crate) use self::updates::{is_name, mentions};
 pub(crate) use self::witnesses::witnesses;
+use mpcal_compiler::base::operators::Op;
 use mpcal_compiler::ir::resolved::{
     Binding, BoundId, Expr, ExprKind, LetDefinition, Model, OperatorId, PathStep, Update,
 };
@@ -471,7 +474,7 @@ impl<'e> Direct<'e> {
         Ok(match &e.kind {
             ExprKind::Filter(binding, test) => {
                 let mut kept = Set::new();
-                self.any(std::slice::from_ref(binding), &mut |this, chosen| {
+                self.any_passing(std::slice::from_ref(binding), test, &mut |this, chosen| {
                     if this.truth(test)? {
                         kept.insert(chosen[0].clone());
                     }
@@ -481,7 +484,7 @@ impl<'e> Direct<'e> {
             }
             ExprKind::Choose(binding, test) => {
                 let mut found = None;
-                self.any(std::slice::from_ref(binding), &mut |this, chosen| {
+                self.any_passing(std::slice::from_ref(binding), test, &mut |this, chosen| {
                     found = this.truth(test)?.then(|| chosen[0].clone());
                     Ok(found.is_some())
                 })?;
@@ -510,8 +513,14 @@ impl<'e> Direct<'e> {
             }
             ExprKind::Quantified(quantifier, bindings, body) => {
                 let decisive = *quantifier == Quantifier::Exists;
-                let is_decided =
-                    self.any(bindings, &mut |this, _| Ok(this.truth(body)? == decisive))?;
+                let visit: Visitor<'_, 'e> = &mut |this, _| Ok(this.truth(body)? == decisive);
+                let is_decided = match &body.kind {
+                    _ if decisive => self.any_passing(bindings, body, visit)?,
+                    ExprKind::Builtin(op, sides) if op.id == Op::Implies => {
+                        self.any_passing(bindings, &sides[0], visit)?
+                    }
+                    _ => self.any(bindings, visit)?,
+                };
                 Value::Bool(is_decided == decisive)
             }
             _ => return Err(Declined),
@@ -522,6 +531,20 @@ impl<'e> Direct<'e> {
     /// one element for each name or tuple of names.
     fn any(&mut self, bindings: &'e [Binding], visit: Visitor<'_, 'e>) -> Outcome<bool> {
         let groups = self.groups(bindings)?;
+        self.any_of(&groups, &mut Vec::new(), visit)
+    }
+
+    /// Enumerates like [`any`](Self::any), but may skip elements for which `test` is false.
+    fn any_passing(
+        &mut self,
+        bindings: &'e [Binding],
+        test: &'e Expr,
+        visit: Visitor<'_, 'e>,
+    ) -> Outcome<bool> {
+        let mut groups = self.groups(bindings)?;
+        if let [([name], false, Elements::Set(set))] = &mut groups[..] {
+            self.narrow(set, *name, test);
+        }
         self.any_of(&groups, &mut Vec::new(), visit)
     }
 

@@ -233,7 +233,7 @@ impl<'e> Direct<'e> {
 
     fn count(&mut self, binding: &'e Binding, test: &'e Expr) -> Outcome<i64> {
         let mut count = 0;
-        self.any(std::slice::from_ref(binding), &mut |this, _| {
+        self.any_passing(std::slice::from_ref(binding), test, &mut |this, _| {
             count += i64::from(this.truth(test)?);
             Ok(false)
         })?;
