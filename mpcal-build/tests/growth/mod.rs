@@ -1,5 +1,6 @@
 //! Tests of inputs whose cost must stay in proportion to their size.
 
+mod definitions;
 mod invariants;
 mod searches;
 mod successors;

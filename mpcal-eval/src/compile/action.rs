@@ -539,11 +539,19 @@ impl<'s> Compiler<'s> {
             .map_or(&self.action_name, |definition| &definition.name);
         let name = name.clone();
         let outer_name = std::mem::replace(&mut self.action_name, name);
-        let (action, cells) =
-            self.with_cells(|compiler| match compiler.unfold(t, mode.goal.level()) {
+        let (action, cells) = self.with_cells(|compiler| match call.clone() {
+            // A subroutine could not name its steps.
+            Some((callee, arguments))
+                if !mode.is_outermost
+                    && compiler.has_too_many_copies(t, &callee, arguments, mode.goal) =>
+            {
+                compiler.call_action(t, callee, arguments, mode)
+            }
+            Some(_) | None => match compiler.unfold(t, mode.goal.level()) {
                 Some(body) => compiler.action(body, mode),
                 None => Action::Test(compiler.value(t)),
-            });
+            },
+        });
         self.action_name = outer_name;
         let action = match action {
             Action::Test(test) => Action::Test(emptying(cells, test)),

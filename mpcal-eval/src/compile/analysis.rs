@@ -1,5 +1,6 @@
 //! Facts about terms that do not depend on their scope: level, effects, size, free names, recursion and use counts.
 
+use std::collections::VecDeque;
 use std::rc::Rc;
 
 use foldhash::{HashMap, HashSet};
@@ -28,6 +29,10 @@ pub(super) struct Summary {
     /// `true` if a part is evaluated in the next state, even inside `ENABLED`.
     pub(super) has_prime: bool,
     pub(super) has_enabled: bool,
+    /// `true` if the term mentions a bound name or a parameter.
+    pub(super) has_names: bool,
+    /// `true` if a part that is evaluated in the next state does.
+    pub(super) primes_names: bool,
     /// `true` if the term contains a loop or a recursion.
     pub(super) has_loop: bool,
     /// `true` if the term reads a local that is assigned at run time. Only a scope can set this.
@@ -36,7 +41,10 @@ pub(super) struct Summary {
     pub(super) size: u32,
 }
 
-const MAX_SIZE: u32 = 1000;
+const MAX_SIZE: u32 = 1 << 20;
+
+/// The size that stands for that of a recursive operator, which is never inlined.
+const RECURSIVE_SIZE: u32 = 1000;
 
 /// The number of calls and `LET` definitions that the strictness analysis follows.
 const MAX_STRICTNESS_DEPTH: u32 = 4;
@@ -53,6 +61,8 @@ impl Summary {
             has_output: self.has_output || other.has_output,
             has_prime: self.has_prime || other.has_prime,
             has_enabled: self.has_enabled || other.has_enabled,
+            has_names: self.has_names || other.has_names,
+            primes_names: self.primes_names || other.primes_names,
             has_loop: self.has_loop || other.has_loop,
             has_locals: self.has_locals || other.has_locals,
             size: (self.size + other.size).min(MAX_SIZE),
@@ -195,7 +205,7 @@ impl Analysis {
                 ready.extend((waiting[*caller] == 0).then_some(*caller));
             }
         }
-        let mut changed: Vec<_> = (0..count).filter(|at| waiting[*at] > 0).collect();
+        let mut changed: VecDeque<_> = (0..count).filter(|at| waiting[*at] > 0).collect();
         for at in &changed {
             let mut seen = HashSet::default();
             let mut stack = edges[*at].clone();
@@ -206,10 +216,11 @@ impl Analysis {
             }
             analysis.is_recursive[*at] = seen.contains(at);
         }
-        while let Some(at) = changed.pop() {
+        // A stack would update a definition once for each path from it to a recursion.
+        while let Some(at) = changed.pop_front() {
             let summary = Summary {
                 has_loop: true,
-                size: MAX_SIZE,
+                size: RECURSIVE_SIZE,
                 ..analysis.summarize(spec, &spec.definitions[at].body)
             };
             let summary = if analysis.is_recursive[at] {
@@ -277,11 +288,13 @@ impl Analysis {
         let node = Summary {
             size: 1,
             has_loop: is_loop(term),
+            has_names: matches!(term.kind, TermKind::Local(..)),
             ..Summary::default()
         };
         let primed = |level| Summary {
             level,
             has_prime: true,
+            primes_names: parts.has_names,
             ..node
         };
         parts.join(match &term.kind {

@@ -9,7 +9,7 @@ use std::sync::{Arc, OnceLock};
 
 use foldhash::HashMap;
 
-use super::action::{Action, Continuation, Mode};
+use super::action::{Action, Continuation, Goal, Mode};
 use super::analysis::{Level, address, is_loop};
 use super::scope::{Binding, Callee};
 use super::strict::after_captures;
@@ -19,6 +19,16 @@ use crate::spec::{LocalId, Term, TermKind};
 
 /// The inlined size above which an operator becomes a subroutine.
 const MAX_INLINED_SIZE: u32 = 30;
+
+/// The inlined size above which an operator is not unfolded even for its form. Layers of operators that each call the
+/// one below twice would otherwise take exponential time and memory.
+const MAX_UNFOLDED_SIZE: u32 = 10_000;
+
+/// The number of copies of a large action after which its further calls share a subroutine, which has no memo tables.
+const MAX_ACTION_COPIES: u32 = 64;
+
+/// The inlined size up to which an action may have any number of copies.
+const MAX_COPIED_SIZE: u32 = 500;
 
 /// The largest number of subroutines for one operator that may be in compilation at once. A recursion that builds a new
 /// operator argument in each call is supported up to this depth.
@@ -31,6 +41,8 @@ pub(super) struct Instances {
     actions: HashMap<(Key, Mode), Arc<Subroutine<Action>>>,
     /// The addresses of the bodies that are being compiled, innermost last.
     open: Vec<usize>,
+    /// The number of inlined copies of each action, by the address of its body.
+    copy_counts: HashMap<usize, u32>,
 }
 
 /// The identity of a subroutine: its operator, the scope of that operator, and the arguments that are passed by name.
@@ -144,9 +156,11 @@ impl<'s> Compiler<'s> {
                 || self
                     .analysis
                     .is_strict(self.spec, callee.body.term, *parameter, 0);
-            !is_operator
+            // Operators and thunks make a call slower, which only avoiding an explosion of the code justifies.
+            let is_explosive =
+                body.size > MAX_UNFOLDED_SIZE && !body.has_prime && !summary.has_prime;
+            (is_explosive || !is_operator && is_needed)
                 && !summary.is_impure
-                && is_needed
                 && !body.has_enabled
                 && (!body.has_prime || summary.level == Level::Constant)
         };
@@ -158,6 +172,63 @@ impl<'s> Compiler<'s> {
                 .all(may_be_evaluated);
         // A `LET` operator may get its primes from the names around it.
         is_shareable && body.size > MAX_INLINED_SIZE && (is_top_level || !self.summary(t).has_prime)
+    }
+
+    /// Returns `true` if `t` calls an operator that is too large to unfold, and that a subroutine can replace.
+    pub(super) fn is_opaque_call(&mut self, t: Scoped<'s>) -> bool {
+        self.callee(t).is_some_and(|(callee, arguments)| {
+            let body = self.analysis.term(self.spec, callee.body.term).summary;
+            // The operators of a `LET` count only in the summary of the whole call.
+            let size = match t.term.kind {
+                TermKind::Local(..) => self.summary(t).size,
+                _ => body.size,
+            };
+            size > MAX_UNFOLDED_SIZE
+                && !callee.is_recursive
+                && !self.summary(t).is_impure
+                && self.is_worth_sharing(t, &callee, arguments)
+        })
+    }
+
+    /// Counts a call of `callee` as an action. Returns `true` if that action has been inlined too often, and a
+    /// subroutine can replace it.
+    pub(super) fn has_too_many_copies(
+        &mut self,
+        t: Scoped<'s>,
+        callee: &Callee<'s>,
+        arguments: &'s [Term],
+        goal: Goal,
+    ) -> bool {
+        let body = self.analysis.term(self.spec, callee.body.term).summary;
+        let count = self.instances.copy_counts.entry(address(callee.body.term));
+        let count = count.or_default();
+        *count += 1;
+        if *count <= MAX_ACTION_COPIES || body.has_enabled {
+            return false;
+        }
+
+        // Such an argument has the same value, and about the same cost, if it is evaluated before the call. An initial
+        // predicate may assign the variables that its argument reads.
+        let keeps_state = goal != Goal::Initial && !body.primes_names;
+        let may_be_evaluated = |compiler: &mut Self, argument: &'s Term| {
+            let summary = compiler.summary(t.with(argument));
+            !matches!(argument.kind, TermKind::Lambda(..))
+                && !(summary.has_loop || summary.has_prime || summary.is_impure)
+                && (summary.level == Level::Constant || keeps_state)
+                && !compiler.is_choice(t.with(argument))
+        };
+
+        match t.term.kind {
+            // A step of a model has no primes, so a local action in its translation is a join point. That primes no
+            // argument, and a node evaluates them all.
+            TermKind::Local(..) => self.machine.is_strict && !self.summary(t).is_impure,
+            _ => {
+                body.size > MAX_COPIED_SIZE
+                    && arguments
+                        .iter()
+                        .all(|argument| may_be_evaluated(self, argument))
+            }
+        }
     }
 
     /// Decides how the arguments of a call are passed. Arguments at or above the level `by_name` are not evaluated.
@@ -388,6 +459,33 @@ impl<'s> Compiler<'s> {
         after_captures(self.recursion_captures(&plan), call)
     }
 
+    /// Compiles the [count](Self::counter) of a guard that is an [opaque call](Self::is_opaque_call).
+    pub(super) fn call_counter(
+        &mut self,
+        t: Scoped<'s>,
+        callee: Callee<'s>,
+        arguments: &'s [Term],
+    ) -> Code {
+        let mut plan = self.plan(t, callee, arguments, Level::Temporal);
+        plan.key.push(usize::MAX);
+
+        let compile = |compiler: &mut Self, body: Scoped<'s>| {
+            let code = compiler.counter(body);
+            compiler.memoized(body, code)
+        };
+        let register =
+            |all: &mut Instances, subroutine| _ = all.values.insert(plan.key.clone(), subroutine);
+        let known = self.instances.values.get(&plan.key).cloned();
+        let Some(subroutine) = known.or_else(|| self.instantiate(&plan, register, compile)) else {
+            return too_deep(t);
+        };
+
+        let arguments = self.evaluated_arguments(&plan, true);
+        Code::at(t.term.location, move |m| {
+            subroutine.call(m, &arguments, |m, body| body.run(m))
+        })
+    }
+
     /// Compiles the [captured values](Self::captures) that a node evaluates if `plan` starts a recursion.
     fn recursion_captures(&mut self, plan: &CallPlan<'s>) -> Vec<Code> {
         let callee = &plan.callee;
@@ -484,7 +582,7 @@ impl<'s> Compiler<'s> {
         Some(after_captures(self.recursion_captures(&plan), call))
     }
 
-    /// Compiles a call of a recursive operator as an action.
+    /// Compiles a call as an action that runs a subroutine.
     pub(super) fn call_action(
         &mut self,
         t: Scoped<'s>,

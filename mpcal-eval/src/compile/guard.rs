@@ -164,15 +164,29 @@ impl<'s> Compiler<'s> {
     }
 
     /// Compiles the number of ways in which `t` is true.
-    fn counter(&mut self, t: Scoped<'s>) -> Code {
+    pub(super) fn counter(&mut self, t: Scoped<'s>) -> Code {
         if self.count_term(t).is_err() || !self.has_choice(t, &mut { MAX_INSPECTED }) {
             let truth = self.value(t);
             return Code::at(t.term.location, move |m| number(truth.truth(m)?.into()));
         }
         self.scoped(|compiler| {
-            let t = compiler.head(t);
-            compiler.counter_of_form(t)
+            let t = compiler.unfold_until(t, &mut { u32::MAX }, Self::has_shared_counter);
+            match compiler.callee(t) {
+                Some((callee, arguments)) => compiler.call_counter(t, callee, arguments),
+                None => compiler.counter_of_form(t),
+            }
         })
+    }
+
+    /// Returns `true` if `t` is an opaque call whose count does not depend on the forms of its arguments.
+    fn has_shared_counter(&mut self, t: Scoped<'s>) -> bool {
+        let mut arguments = self.callee(t).into_iter().flat_map(|(_, all)| all);
+        self.is_opaque_call(t) && arguments.all(|argument| !self.is_choice(t.with(argument)))
+    }
+
+    /// Returns `true` if the guard `t` may be true in several ways, which its value does not tell.
+    pub(super) fn is_choice(&mut self, t: Scoped<'s>) -> bool {
+        self.has_choice(t, &mut { MAX_INSPECTED })
     }
 
     /// Compiles the count of a `\A` in an `await`. The node's order decides the result, because TLC's could miss an error.

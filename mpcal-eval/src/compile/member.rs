@@ -177,8 +177,16 @@ impl<'s> Compiler<'s> {
             return None;
         }
 
-        let head = self.head_within(set, budget);
+        let head = self.unfold_until(set, budget, Self::is_opaque_set);
         self.count_term(head).is_ok().then_some(head)
+    }
+
+    /// Returns `true` if `set` is an opaque call that is no filter. Building a filter could fail where testing it does not.
+    fn is_opaque_set(&mut self, set: Scoped<'s>) -> bool {
+        self.is_opaque_call(set) && {
+            let (head, _) = self.with_cells(|compiler| compiler.head(set));
+            !matches!(head.term.kind, TermKind::Filter(..))
+        }
     }
 
     /// Compiles the operands of `set`, or returns `None` if it is not written as a union.

@@ -495,13 +495,28 @@ impl<'s> Compiler<'s> {
 
     /// Unfolds a term until its form is visible. Stops at a term that must be evaluated as a whole because of its effects.
     pub(super) fn head(&mut self, t: Scoped<'s>) -> Scoped<'s> {
-        self.head_within(t, &mut { u32::MAX })
+        self.unfold_until(t, &mut { u32::MAX }, |_, _| false)
     }
 
     /// Unfolds a term like [`head`](Self::head), for code that uses only the term's form. A thunk with a cell is compiled
-    /// again each time that it is unfolded, so this happens only a few times for each `budget`.
-    pub(super) fn head_within(&mut self, mut t: Scoped<'s>, budget: &mut u32) -> Scoped<'s> {
+    /// again each time that it is unfolded, so this happens only a few times for each `budget`. An
+    /// [opaque call](Self::is_opaque_call) is not unfolded.
+    pub(super) fn head_within(&mut self, t: Scoped<'s>, budget: &mut u32) -> Scoped<'s> {
+        self.unfold_until(t, budget, Self::is_opaque_call)
+    }
+
+    /// Implements [`head_within`](Self::head_within), and stops at the first term for which `is_final` holds.
+    pub(super) fn unfold_until(
+        &mut self,
+        mut t: Scoped<'s>,
+        budget: &mut u32,
+        is_final: fn(&mut Self, Scoped<'s>) -> bool,
+    ) -> Scoped<'s> {
         loop {
+            if is_final(self, t) {
+                return t;
+            }
+
             let binding = match &t.term.kind {
                 TermKind::Local(id, _) => Some(self.scopes.binding(self.scopes.find(*id, t.scope))),
                 _ => None,
