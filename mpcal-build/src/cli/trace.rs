@@ -269,7 +269,8 @@ impl Check {
                 "what was recorded",
                 behaviour,
             );
-            fs::write(path, format!("{trace}\n"))
+            fs::File::create(path)
+                .and_then(|file| trace.write(file, false))
                 .map_err(|e| report::error(format, Some(path), &e.to_string(), None))?;
         }
         let is_valid = matches!(verdict, Verdict::Explained { .. });

@@ -1,5 +1,6 @@
 //! Tests of inputs whose cost must stay in proportion to their size.
 
+mod counterexamples;
 mod definitions;
 mod invariants;
 mod searches;

@@ -2,9 +2,9 @@
 //!
 //! A short value is printed in full. Of a long value, only the parts that have changed are printed.
 
-use std::fmt;
+use std::fmt::{self, Write};
 
-use mpcal_values::{Set, Value};
+use mpcal_values::{Seq, Set, Value};
 
 use crate::model::system::{Component, ComponentValue};
 
@@ -43,7 +43,7 @@ pub(crate) fn write_component(
             write_change(f, &format!("{INDENT}{}", new.name), Some(old), value)
         }
         (Some(ComponentValue::Process(_, old)), ComponentValue::Process(label, variables))
-            if is_long(variables) =>
+            if has_long_variables(variables) =>
         {
             writeln!(f, "{INDENT}{} is at {label}", new.name)?;
             variables
@@ -61,12 +61,27 @@ pub(crate) fn write_component(
     }
 }
 
-fn is_long(variables: &[(String, Value)]) -> bool {
-    variables
-        .iter()
-        .map(|(name, value)| format!(", {name} = {value}").len())
-        .sum::<usize>()
-        > MAX_FULL_LEN
+fn has_long_variables(variables: &[(String, Value)]) -> bool {
+    is_long(&fmt::from_fn(|f| {
+        variables
+            .iter()
+            .try_for_each(|(name, value)| write!(f, ", {name} = {value}"))
+    }))
+}
+
+/// Returns `true` if `text` is longer than [`MAX_FULL_LEN`], without formatting the rest of it.
+fn is_long(text: &dyn fmt::Display) -> bool {
+    /// A sink that fails after this number of bytes.
+    struct Room(usize);
+
+    impl Write for Room {
+        fn write_str(&mut self, text: &str) -> fmt::Result {
+            self.0 = self.0.checked_sub(text.len()).ok_or(fmt::Error)?;
+            Ok(())
+        }
+    }
+
+    write!(Room(MAX_FULL_LEN), "{text}").is_err()
 }
 
 /// Prints how `new` differs from `old`. `path` starts each line: the indentation, and a name such as `log[2].term`.
@@ -79,45 +94,38 @@ fn write_change(
     if old == Some(new) {
         return Ok(());
     }
-    let whole = new.to_string();
-    match (old.filter(|_| whole.len() > MAX_FULL_LEN), new) {
-        (Some(Value::Seq(old)), Value::Seq(new)) => write_sequence(
-            f,
-            path,
-            &old.iter().collect::<Vec<_>>(),
-            &new.iter().collect::<Vec<_>>(),
-        ),
+
+    // The states of a counterexample share most of their storage, which these comparisons skip.
+    match (old.filter(|_| is_long(new)), new) {
+        (Some(Value::Seq(old)), Value::Seq(new)) => write_sequence(f, path, old, new),
         (Some(Value::Set(old)), Value::Set(new)) if resembles(old, new) => {
-            let lost: Vec<_> = old
-                .iter()
-                .filter(|element| !new.contains(*element))
-                .collect();
-            write_set(
-                f,
-                path,
-                lost,
-                new.iter()
-                    .filter(|element| !old.contains(*element))
-                    .collect(),
-            )
+            let mut changed = Vec::new();
+            new.changed_keys(old, |element| changed.push(element.clone()));
+            changed.sort_unstable();
+
+            let (lost, gained) = changed.iter().partition(|element| old.contains(element));
+            write_set(f, path, lost, gained)
         }
         (Some(Value::Function(old)), Value::Function(new))
             if old.keys().any(|key| new.get(&key).is_some()) =>
         {
-            new.iter().try_for_each(|(key, new)| {
-                write_change(f, &part_name(path, &key), old.get(&key), new)
-            })?;
-            let gone: Vec<_> = old
-                .keys()
-                .filter(|key| new.get(key).is_none())
-                .map(|key| key.to_string())
-                .collect();
+            let mut changed = Vec::new();
+            new.changed_keys(old, |key| changed.push(key.clone()));
+            changed.sort_unstable();
+
+            let mut gone = Vec::new();
+            for key in changed {
+                match new.get(&key) {
+                    Some(new) => write_change(f, &part_name(path, &key), old.get(&key), new)?,
+                    None => gone.push(key.to_string()),
+                }
+            }
             if gone.is_empty() {
                 return Ok(());
             }
             writeln!(f, "{path} has no {} any more", gone.join(", "))
         }
-        _ => writeln!(f, "{path} = {whole}"),
+        _ => writeln!(f, "{path} = {new}"),
     }
 }
 
@@ -138,8 +146,7 @@ fn write_set(
 ) -> fmt::Result {
     let mut changed = Vec::new();
     gained.retain(|new| {
-        let is_compared =
-            lost.len() <= MAX_COMPARED_ELEMENTS && new.to_string().len() > MAX_FULL_LEN;
+        let is_compared = lost.len() <= MAX_COMPARED_ELEMENTS && is_long(new);
         let scores = lost
             .iter()
             .enumerate()
@@ -191,31 +198,38 @@ fn equal_parts(old: &Value, new: &Value) -> usize {
 fn write_sequence(
     f: &mut fmt::Formatter<'_>,
     path: &str,
-    old: &[&Value],
-    new: &[&Value],
+    old: &Seq<Value>,
+    new: &Seq<Value>,
 ) -> fmt::Result {
-    let same = old
-        .iter()
-        .zip(new)
-        .take_while(|(old, new)| old == new)
-        .count();
+    let same = old.common_prefix(new);
+    // Returns `true` if the items of `new` from `same` on start with those of `old`, less the first `count`.
+    let has_moved_up = |count: usize| {
+        let moved = old.part(same + count, old.len());
+        moved.common_prefix(&new.part(same, new.len())) == moved.len()
+    };
+
     // A queue of unchanged length has lost its head and gained a last item.
-    let is_shifted = same == 0 && old.len() > MIN_SHIFTED_ITEMS && new.starts_with(&old[1..]);
+    let is_shifted = same == 0 && old.len() > MIN_SHIFTED_ITEMS && has_moved_up(1);
     let count = old.len().saturating_sub(new.len()).max(is_shifted.into());
-    let start = if new[same..].starts_with(&old[same + count..]) {
-        same
+    let (start, unchanged_count) = if has_moved_up(count) {
+        (same, old.len() - count)
     } else {
-        old.len() - count
+        (old.len() - count, same)
     };
     match count {
         0 => {}
         1 => writeln!(f, "{path} loses item {}", start + 1)?,
         _ => writeln!(f, "{path} loses items {} to {}", start + 1, start + count)?,
     }
-    let mut kept = old[..start].iter().chain(&old[start + count..]).copied();
-    (1..)
-        .zip(new)
-        .try_for_each(|(n, new)| write_change(f, &format!("{path}[{n}]"), kept.next(), new))
+
+    let changed = new.part(unchanged_count, new.len());
+    for (at, item) in (unchanged_count..).zip(changed.iter()) {
+        let old_item = old.at(at as i64 + 1).ok().filter(|_| at < start);
+        if old_item != Some(item) {
+            write_change(f, &format!("{path}[{}]", at + 1), old_item, item)?;
+        }
+    }
+    Ok(())
 }
 
 #[cfg(test)]

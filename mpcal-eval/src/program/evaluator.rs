@@ -21,7 +21,7 @@ use super::digests::{Digests, Permutations};
 use crate::compile::{COLLECT, Label, Solution};
 use crate::machine::{Error, Eval, Failed, Machine, NEXT, NOW};
 use crate::reduction::{Canonicalizer, Reduction};
-use crate::value::{MAX_DEPTH, Store, Symbolic, Unstorable, ValueId};
+use crate::value::{Exchange, MAX_DEPTH, Store, Symbolic, Unstorable, ValueId};
 
 /// The number of parts of a variable that are inspected for its size.
 const MAX_MEASURED_PARTS: usize = 2000;
@@ -51,6 +51,8 @@ pub struct Evaluator {
     seeds: Digests,
     /// The cache for a program whose state vectors are those of another engine.
     decoding: Option<Decoding>,
+    /// The values that have been converted for display.
+    displayed: Exchange,
 }
 
 /// A successor of the current state.
@@ -182,6 +184,7 @@ impl Evaluator {
             canonicalizer: Canonicalizer::default(),
             has_digests: false,
             seeds: Digests::default(),
+            displayed: Exchange::for_display(),
         }
     }
 
@@ -592,7 +595,7 @@ impl Evaluator {
 
     /// Returns the name and value of each variable in the current state.
     pub fn variables(&mut self) -> Vec<(Arc<str>, Value)> {
-        self.converted_variables(Store::to_value)
+        self.converted_variables(|_, store, value| store.to_value(value))
     }
 
     /// Returns the value of the variable at position `at` in the current state, or `None` if the evaluation was abandoned.
@@ -608,19 +611,19 @@ impl Evaluator {
     /// becomes a model value, whose name is the start of its text.
     #[doc(hidden)]
     pub fn displayed_variables(&mut self) -> Vec<(Arc<str>, Value)> {
-        self.converted_variables(Store::to_displayed)
+        self.converted_variables(Exchange::display)
     }
 
     fn converted_variables(
         &mut self,
-        convert: fn(&Store, ValueId) -> Value,
+        convert: fn(&mut Exchange, &mut Store, ValueId) -> Value,
     ) -> Vec<(Arc<str>, Value)> {
         let layout = &self.machine.state.layout;
         let names = layout.variables[..layout.state_count].to_vec();
-        let value = |m: &mut Machine, at| {
+        let mut value = |m: &mut Machine, at| {
             m.variable(at)
                 .and_then(|value| m.resolve(value))
-                .map(|value| convert(&m.store, value))
+                .map(|value| convert(&mut self.displayed, &mut m.store, value))
         };
         let values = self.machine.enter(|m| {
             (0..names.len())
@@ -638,15 +641,12 @@ impl Evaluator {
             .enter(|m| code.forced(m))
             .ok()
             .filter(|value| m.store.is_record(*value))?;
-        let fields = m
-            .store
-            .items(m.store.shape(record))
-            .iter()
-            .zip(m.store.items(record));
-        Some(
-            fields
-                .map(|(name, value)| (m.store.name(*name).clone(), m.store.to_displayed(*value)))
-                .collect(),
-        )
+        let positions = 0..m.store.len(record);
+        let field = |at| {
+            let name = m.store.name(m.store.key(m.store.shape(record), at)).clone();
+            let value = m.store.item(record, at);
+            (name, self.displayed.display(&mut m.store, value))
+        };
+        Some(positions.map(field).collect())
     }
 }

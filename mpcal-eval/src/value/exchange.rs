@@ -8,6 +8,7 @@ use std::ops::Range;
 use foldhash::{HashMap, HashSet};
 use mpcal_values::{Address, Function, Str, Value};
 
+use super::text::{DISPLAYED_EXPANSION, DISPLAYED_PARTS};
 use super::{Kind, Store, ValueId};
 
 /// The length from which a collection is worth building from a similar one.
@@ -23,9 +24,15 @@ const EXPORTED_PARTS: u64 = 1 << 20;
 /// printing a dynamic value visits each occurrence of a part.
 const MAX_EXPANSION: u64 = 1 << 16;
 
-/// The conversion caches for one [`Store`]. They use the links of its nodes, so the store must not also be shared.
+/// The size in bytes at which the caches for display start again.
+const MAX_DISPLAY_BYTES: usize = 64 << 20;
+
+/// The conversion caches for one [`Store`]. By default they use the links of its nodes, so the store must not also be
+/// shared.
 #[derive(Default)]
 pub(crate) struct Exchange {
+    /// The replacement for the links of a store that is shared.
+    links: Option<HashMap<ValueId, ValueId>>,
     /// The dynamic value of each converted collection. The link of its node is an index into this list.
     values: Vec<Value>,
     /// The number of parts of each of `values`, counting each occurrence.
@@ -81,6 +88,54 @@ fn is_stored_in_fewer(store: &Store, value: ValueId, limit: u64) -> bool {
 }
 
 impl Exchange {
+    /// Creates caches that only [display](Self::display) values. They leave the store's links alone.
+    pub(crate) fn for_display() -> Self {
+        Self {
+            links: Some(HashMap::default()),
+            ..Self::default()
+        }
+    }
+
+    /// Returns what [`Store::to_displayed`] does, but shares its storage with the values that were displayed before.
+    /// The states of a long counterexample thus take memory only for their changes.
+    pub(crate) fn display(&mut self, store: &mut Store, id: ValueId) -> Value {
+        if self.bytes > MAX_DISPLAY_BYTES {
+            *self = Self::for_display();
+        }
+
+        let exported = self.export(store, id).ok();
+        let part_count = self.part_count(store, id);
+
+        // `to_displayed` counts up to three times as many parts, so it must decide near its limits.
+        let is_whole = |_: &Value| {
+            part_count < DISPLAYED_PARTS / 4
+                || !is_stored_in_fewer(store, id, 4 * part_count / DISPLAYED_EXPANSION)
+        };
+        exported
+            .filter(is_whole)
+            .unwrap_or_else(|| store.to_displayed(id))
+    }
+
+    /// Displays tuples that are nested `depth` levels deep, and shortens each innermost item on its own.
+    pub(crate) fn display_tuple(&mut self, store: &mut Store, id: ValueId, depth: usize) -> Value {
+        if depth == 0 {
+            return self.display(store, id);
+        }
+
+        let positions = 0..store.len(id);
+        let displayed = |at| self.display_tuple(store, store.item(id, at), depth - 1);
+        Value::Seq(positions.map(displayed).collect())
+    }
+
+    /// Returns the index of a converted collection in `values`, or [`ValueId::NONE`].
+    #[inline]
+    fn link(&self, store: &Store, id: ValueId) -> ValueId {
+        match &self.links {
+            Some(links) => links.get(&id).copied().unwrap_or(ValueId::NONE),
+            None => store.heap.link(id),
+        }
+    }
+
     /// Returns an estimate of the memory that the converted values take.
     pub(crate) fn bytes(&self) -> u64 {
         self.bytes as u64
@@ -155,7 +210,7 @@ impl Exchange {
             return 0;
         }
         self.part_counts
-            .get(store.heap.link(id).0 as usize)
+            .get(self.link(store, id).0 as usize)
             .copied()
             .unwrap_or(0)
     }
@@ -182,10 +237,14 @@ impl Exchange {
             .extend(value.address().map(|address| (address, id)));
         // The versions of a large collection share most of their storage.
         self.bytes += (4 + store.len(id).min(LARGE) + store.len(id) / 16) * size_of::<Value>();
-        if store.heap.link(id) != ValueId::NONE {
+        if self.link(store, id) != ValueId::NONE {
             return self.copies.push(value.clone());
         }
-        store.heap.set_link(id, ValueId(self.values.len() as u32));
+        let link = ValueId(self.values.len() as u32);
+        match &mut self.links {
+            Some(links) => _ = links.insert(id, link),
+            None => store.heap.set_link(id, link),
+        }
         self.values.push(value.clone());
         self.part_counts.push(part_count);
         if id.is_function() && !store.is_sequence(id) {
@@ -208,7 +267,7 @@ impl Exchange {
             Kind::String => Value::Str(self.text(store, id)),
             Kind::Model => Value::Model(self.text(store, id)),
             Kind::Set | Kind::Function => {
-                let value = match self.values.get(store.heap.link(id).0 as usize) {
+                let value = match self.values.get(self.link(store, id).0 as usize) {
                     Some(known) => known.clone(),
                     None => self.export_collection(store, id)?,
                 };
@@ -246,7 +305,7 @@ impl Exchange {
         let shape = store.shape(id);
         let old = self
             .values
-            .get(store.heap.link(template).0 as usize)
+            .get(self.link(store, template).0 as usize)
             .cloned();
         let removed = prefix..old.as_ref().map_or(0, |_| store.len(template) - suffix);
         let added = prefix..len - suffix;

@@ -11,10 +11,10 @@ use super::{Kind, Store, Symbolic, ValueId};
 const EXCERPT_BYTES: usize = 200;
 
 /// The number of parts up to which a value is always displayed in full.
-const DISPLAYED_PARTS: u64 = 1 << 16;
+pub(super) const DISPLAYED_PARTS: u64 = 1 << 16;
 
 /// The factor by which displaying a larger value may multiply its size, by repeating the parts that it shares.
-const MAX_EXPANSION: u64 = 1 << 11;
+pub(super) const DISPLAYED_EXPANSION: u64 = 1 << 11;
 
 impl Store {
     /// Returns the TLA+ text of a forced value, with sets and fields in the order of the dialect.
@@ -187,20 +187,10 @@ impl Store {
             .map(|collection| self.len(*collection) as u64)
             .sum();
 
-        if expanded > DISPLAYED_PARTS.max(stored * MAX_EXPANSION) {
+        if expanded > DISPLAYED_PARTS.max(stored * DISPLAYED_EXPANSION) {
             return Value::Model(self.excerpt(value).into());
         }
         self.to_value(value)
-    }
-
-    /// Converts tuples that are nested `depth` levels deep for display, and shortens each innermost item on its own.
-    pub(crate) fn to_displayed_tuple(&self, value: ValueId, depth: usize) -> Value {
-        if depth == 0 {
-            return self.to_displayed(value);
-        }
-
-        let displayed = |item: &ValueId| self.to_displayed_tuple(*item, depth - 1);
-        Value::Seq(self.items(value).iter().map(displayed).collect())
     }
 
     /// Returns the number of parts of `value`, counting each occurrence. `known` caches it for each collection.

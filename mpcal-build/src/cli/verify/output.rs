@@ -139,7 +139,12 @@ fn write_files(
             .as_deref()
             .unwrap_or(findings.report.verdict.states());
         let trace = itf::trace(&flags.file.display().to_string(), &findings.report, states);
-        trace.map_or(Ok(()), |trace| write(file, format!("{trace:#}\n")))?;
+        if let Some(trace) = trace {
+            crate::destinations::check(file)
+                .and_then(|()| std::fs::File::create(file))
+                .and_then(|created| trace.write(created, true))
+                .map_err(|error| fail(file, error.to_string()))?;
+        }
     }
     if let Some(file) = &flags.html {
         match &findings.page {

@@ -137,6 +137,7 @@ impl Evaluator {
             m.resolve(value)
         };
         let value = self.machine.enter(read).ok()?;
-        Some(self.machine.store.to_displayed_tuple(value, tuple_depth))
+        let store = &mut self.machine.store;
+        Some(self.displayed.display_tuple(store, value, tuple_depth))
     }
 }
