@@ -154,6 +154,26 @@ fn a_back_end_is_idle_only_if_a_request_with_a_new_id_reaches_it() {
     pipeline(relay_puts, &deduplicate("r.id"), scripted).expect("verify m.tla", 0, PASSED);
 }
 
+#[test]
+fn the_witness_of_one_state_does_not_excuse_a_similar_deadlock() {
+    // Both final states have the same processes, and differ only in a global variable that the server reads.
+    let model = r"---- MODULE m ----
+EXTENDS Integers, Sequences, TLC
+(* --mpcal M {
+  import Requests;
+  archetype Server(ref requests, ref door) { serve: while (TRUE) { with (r = requests) { await door < 2; door := r; }; }; }
+  variables requests = 1; door = 1;
+  process (server = 1) == instance Server(ref requests, ref door) mapping requests via Requests(CHOICES);
+} *)
+====";
+    for route in ROUTES {
+        let verify = format!("verify --threads 1 {route} m.tla");
+        let project = |choices| Project::new(&[("m.tla", &model.replace("CHOICES", choices))]);
+        project("{0, 1}").expect(&verify, 0, PASSED);
+        project("{1, 2}").expect(&verify, 1, DEADLOCK);
+    }
+}
+
 /// The last level has dozens of stuck states, and the search for a witness takes its whole effort in each.
 #[test]
 fn a_search_ends_at_its_first_stuck_state() {

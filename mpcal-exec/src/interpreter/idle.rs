@@ -4,23 +4,29 @@
 //! has a witness: a run with [further requests](supply), in which no step fails and that process takes a step. One
 //! witness for all would let a front end that always takes a request hide each deadlock behind it.
 //!
-//! Two searches take turns. A breadth-first one finds the rare request that wakes a process at once. Random walks find
-//! the process that needs several related requests, such as a deletion after an insertion. Both are bounded, so they can
-//! miss a witness, and the state then counts as a deadlock, as in TLC.
+//! In most services, a single request wakes each process, so that is tried first. Then two searches take turns. A
+//! breadth-first one finds the rare request that wakes a process. Random walks find the process that needs several
+//! related requests, such as a deletion after an insertion. Both are bounded, so they can miss a witness, and the state
+//! then counts as a deadlock, as in TLC.
 
 mod counter_uses;
+mod memo;
 mod supply;
 
 use std::collections::{HashSet, VecDeque};
+use std::sync::Arc;
 
 pub(crate) use self::supply::Offer;
-use self::supply::{Supply, Turn};
+use self::supply::{Supply, Turn, Turns};
 use super::fault::Fault;
 use super::program::{Program, State};
 use super::section::Transition;
 
 /// The growing efforts, as the numbers of walks and of states for the breadth-first search.
 const EFFORTS: [(usize, usize); 3] = [(2, 16), (16, 200), (256, 2_000)];
+
+/// The number of first steps of each process that are tried before any search.
+const FIRST_STEP_COUNT: usize = 64;
 
 /// The number of turns that each process has in a walk.
 const TURN_COUNT: usize = 64;
@@ -62,7 +68,7 @@ impl IdleTest {
             .collect();
 
         // A user's `Next` can forbid a step that needs no request, and then requests are not what is missing.
-        let has_step = |index: &usize| program.has_own_step(state, *index);
+        let has_step = |index: &usize| self.supply.has_own_step(program, state, *index);
         if waiting.is_empty() || waiting.iter().any(has_step) {
             return Some(Deadlock {
                 processes: indices.collect(),
@@ -99,11 +105,11 @@ struct Position {
 
 impl Position {
     /// Takes a step of the process with this `index`.
-    fn advance(&mut self, index: usize, turn: Turn) {
-        let Transition { globals, process } = turn.transition;
-        self.state.processes[index] = process;
+    fn advance(&mut self, index: usize, turn: &Turn) {
+        let Transition { globals, process } = &turn.transition;
+        self.state.processes[index].clone_from(process);
         for (at, value) in globals {
-            self.state.globals[usize::from(at)] = value;
+            self.state.globals[usize::from(*at)].clone_from(value);
         }
         self.id_count = turn.id_count;
     }
@@ -121,6 +127,11 @@ struct WitnessSearch<'p> {
 
 impl WitnessSearch<'_> {
     fn run(&mut self) {
+        self.wake_directly();
+        if self.stuck.is_empty() {
+            return;
+        }
+
         // A fixed seed gives a state the same verdict in every search.
         let mut random = fastrand::Rng::with_seed(0);
 
@@ -140,17 +151,36 @@ impl WitnessSearch<'_> {
     }
 
     /// Returns at most `max_count` successful steps of the process with this `index`. Any of them completes its witness.
-    fn turns(&mut self, position: &Position, index: usize, max_count: usize) -> Vec<Turn> {
+    fn turns(&mut self, position: &Position, index: usize, max_count: usize) -> Arc<Turns> {
         // The last witness needs only one step, and a step can have very many paths.
         let is_last = self.stuck == [index];
         let max_count = if is_last { 1 } else { max_count };
 
-        let (turns, fault) = self.supply.turns(self.program, position, index, max_count);
-        self.fault = self.fault.take().or(fault);
+        let found = self.supply.turns(self.program, position, index, max_count);
+        let (turns, fault) = &*found;
+        self.fault = self.fault.take().or_else(|| fault.clone());
         if !turns.is_empty() {
             self.stuck.retain(|other| *other != index);
         }
-        turns
+        found
+    }
+
+    /// Finds the witnesses of at most two steps. These steps read little of the state, so most are memoized.
+    fn wake_directly(&mut self) {
+        let start = self.start.clone();
+        for index in 0..start.state.processes.len() {
+            let (turns, _) = &*self.turns(&start, index, FIRST_STEP_COUNT);
+            for turn in turns {
+                let mut next = start.clone();
+                next.advance(index, turn);
+                for stuck in self.stuck.clone() {
+                    self.turns(&next, stuck, 1);
+                }
+                if self.stuck.is_empty() {
+                    return;
+                }
+            }
+        }
     }
 
     /// Lets the processes take random steps in turn.
@@ -161,12 +191,13 @@ impl WitnessSearch<'_> {
         let mut blocked_count = 0;
 
         for index in (0..process_count).cycle().take(TURN_COUNT * process_count) {
-            let mut turns = self.turns(&position, index, MAX_TRANSITIONS + 1);
+            let (turns, _) = &*self.turns(&position, index, MAX_TRANSITIONS + 1);
             if self.stuck.is_empty() || turns.len() > MAX_TRANSITIONS {
                 return;
             }
 
-            turns.retain(|turn| request_count < REQUEST_COUNT || !turn.takes_request);
+            let is_allowed = |turn: &&Turn| request_count < REQUEST_COUNT || !turn.takes_request;
+            let turns: Vec<_> = turns.iter().filter(is_allowed).collect();
             let Some(turn) = random.choice(turns) else {
                 blocked_count += 1;
                 if blocked_count == process_count {
@@ -200,7 +231,7 @@ impl WitnessSearch<'_> {
                     continue;
                 }
 
-                let turns = self.turns(&position, index, max_states);
+                let (turns, _) = &*self.turns(&position, index, max_states);
                 if self.stuck.is_empty() {
                     return false;
                 }

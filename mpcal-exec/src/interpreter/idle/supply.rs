@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use mpcal_compiler::base::source::Span;
 use mpcal_compiler::ir::normal::Step;
@@ -17,6 +17,7 @@ use mpcal_values::operators::{value_at, value_index_mut};
 
 use super::Position;
 use super::counter_uses::{CounterUses, Place};
+use super::memo::{Computed, StepMemo};
 use crate::interpreter::context::{EvalContext, part};
 use crate::interpreter::fault::{Eval, Fault};
 use crate::interpreter::program::{Program, State, VariableLocation};
@@ -38,7 +39,13 @@ pub(super) struct Supply {
     sources: BTreeMap<(VariableId, MappingMacroId), CounterUses>,
     /// The largest initial value of a counter. Most searches never need it.
     budget: OnceLock<i64>,
+    /// The results of [`turns`](Self::turns), by the number of used ids and the limit.
+    turns: StepMemo<(i64, usize), Arc<Turns>>,
+    own_steps: StepMemo<(), bool>,
 }
+
+/// Some successful steps of a process, and its first failure.
+pub(super) type Turns = (Vec<Turn>, Option<Fault>);
 
 /// A successful step of a run with further requests.
 pub(super) struct Turn {
@@ -70,6 +77,8 @@ struct Attempt {
     fault: Option<Fault>,
     /// `true` if a path has failed after it has read a request whose id was replaced.
     has_failed_id: bool,
+    /// The global variables that the paths have accessed.
+    touched: Vec<u16>,
 }
 
 impl Supply {
@@ -102,6 +111,8 @@ impl Supply {
         (!sources.is_empty()).then(|| Self {
             sources,
             budget: OnceLock::new(),
+            turns: StepMemo::default(),
+            own_steps: StepMemo::default(),
         })
     }
 
@@ -117,6 +128,12 @@ impl Supply {
         state
     }
 
+    /// Returns `true` if the written code of the process with this `index` can take a step without further requests.
+    pub(super) fn has_own_step(&self, program: &Program, state: &State, index: usize) -> bool {
+        self.own_steps
+            .get(state, index, (), || program.has_own_step(state, index))
+    }
+
     /// Returns at most `max_count` successful steps of the process with this `index`, and the first failure.
     pub(super) fn turns(
         &self,
@@ -124,7 +141,20 @@ impl Supply {
         position: &Position,
         index: usize,
         max_count: usize,
-    ) -> (Vec<Turn>, Option<Fault>) {
+    ) -> Arc<Turns> {
+        let argument = (position.id_count, max_count);
+        self.turns.get(&position.state, index, argument, || {
+            self.compute_turns(program, position, index, max_count)
+        })
+    }
+
+    fn compute_turns(
+        &self,
+        program: &Program,
+        position: &Position,
+        index: usize,
+        max_count: usize,
+    ) -> Computed<Arc<Turns>> {
         let mut offer = Offer {
             supply: self,
             id_count: position.id_count,
@@ -134,13 +164,19 @@ impl Supply {
             kept_id: None,
         };
         let mut attempt = program.attempt(&position.state, index, &offer, max_count);
+        let mut touched = std::mem::take(&mut attempt.touched);
 
         // A model that fails on every new id admits only the ids that it lists.
         if attempt.has_failed_id && !attempt.turns.iter().any(|turn| turn.takes_request) {
             offer.keeps_ids = true;
             attempt = program.attempt(&position.state, index, &offer, max_count);
+            touched.append(&mut attempt.touched);
         }
-        (attempt.turns, attempt.fault)
+        Computed {
+            touched,
+            weight: attempt.turns.len(),
+            result: Arc::new((attempt.turns, attempt.fault)),
+        }
     }
 
     fn budget(&self, program: &Program) -> i64 {
@@ -223,11 +259,15 @@ fn each_integer(counters: &mut Value, visit: &mut dyn FnMut(&mut i64)) {
 }
 
 impl Program {
-    /// Returns `true` if the written code of the process with this `index` can take a step without further requests.
-    pub(super) fn has_own_step(&self, state: &State, index: usize) -> bool {
+    fn has_own_step(&self, state: &State, index: usize) -> Computed<bool> {
+        let computed = |result, touched| Computed {
+            result,
+            touched,
+            weight: 0,
+        };
         let process = &state.processes[index];
         let Some(section) = self.section(process) else {
-            return false;
+            return computed(false, Vec::new());
         };
 
         let mut run = EvalContext::new(self, state.globals.clone(), process.clone());
@@ -242,7 +282,7 @@ impl Program {
             }
             ControlFlow::Continue(())
         });
-        has_step
+        computed(has_step, run.touched())
     }
 
     /// Runs the paths of the process with this `index`, and keeps at most `max_count` that succeed.
@@ -291,6 +331,7 @@ impl Program {
             attempt.turns.retain(|turn| !turn.has_kept_id);
         }
         attempt.turns.truncate(max_count);
+        attempt.touched = run.touched();
         attempt
     }
 }
