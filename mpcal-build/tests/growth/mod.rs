@@ -1,5 +1,6 @@
 //! Tests of inputs whose cost must stay in proportion to their size.
 
+mod checkpoints;
 mod counterexamples;
 mod definitions;
 mod invariants;

@@ -29,7 +29,7 @@ use crate::store::visited::{VisitedEntry, VisitedSet};
 /// Raise the format number when the file format changes. Also raise it whenever an unchanged model gets different
 /// states or verdicts, for example after a fix to an operator or to the parsing of configurations. A checkpoint
 /// identifies its model by its sources and inputs, so it cannot detect such a change.
-pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " 11");
+pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " 12");
 
 /// The first block of the checkpoint of a distributed search. The second block has its version.
 pub(crate) const DISTRIBUTED_MAGIC: &[u8] = b"mpcal distributed checkpoint";

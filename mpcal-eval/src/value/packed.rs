@@ -153,13 +153,38 @@ impl PackedHeap {
 
     /// Returns the id of the node with this tag, shape and items, and adds the node if it is new.
     pub(super) fn intern(&mut self, tag: u32, shape: ValueId, items: &[ValueId]) -> ValueId {
+        pack(tag, shape, items, &mut self.scratch);
+        self.intern_scratch()
+    }
+
+    /// Returns the encoding of a node.
+    pub(super) fn words(&self, id: ValueId) -> &[u32] {
+        node(&self.chunks, id.payload())
+    }
+
+    /// Interns the node with these [`words`](Self::words). Returns `None` if their number does not fit their header.
+    pub(super) fn intern_words(&mut self, words: &[u32]) -> Option<ValueId> {
+        let (header, stream) = words.split_at_checked(HEADER_WORDS)?;
+        let width = stream.first()? % (1 << WIDTH_BITS);
+        let len = ValueId(header[0]).payload();
+        let bit_count = u64::from(WIDTH_BITS) + u64::from(len) * u64::from(width);
+        if width > u32::BITS || bit_count.div_ceil(u32::BITS.into()) != stream.len() as u64 {
+            return None;
+        }
+
+        words.clone_into(&mut self.scratch);
+        Some(self.intern_scratch())
+    }
+
+    #[inline]
+    fn intern_scratch(&mut self) -> ValueId {
         let Self {
             chunks,
             word_count,
             payloads,
             scratch,
         } = self;
-        pack(tag, shape, items, scratch);
+        let tag = ValueId(scratch[0]).tag();
 
         let key = hash(scratch);
         let is_same = |payload: &u32| node(chunks, *payload) == &scratch[..];

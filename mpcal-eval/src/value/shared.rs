@@ -58,15 +58,16 @@ impl SharedStore {
         (heap.shape(id), heap.items(id).collect())
     }
 
-    /// Passes every node to `write` as its id, shape, length and items, oldest first, in blocks of whole nodes.
+    /// Passes every node to `write` as its id, its size and its packed words, oldest first, in blocks of whole nodes.
     pub(crate) fn save<E>(&self, mut write: impl FnMut(&[u32]) -> Result<(), E>) -> Result<(), E> {
         const BLOCK_WORDS: usize = 1 << 16;
         let heap = self.heap.lock();
 
         let mut words = Vec::new();
         for id in heap.ids() {
-            words.extend([id.0, heap.shape(id).0, heap.items(id).len() as u32]);
-            words.extend(heap.items(id).map(|item| item.0));
+            let node = heap.words(id);
+            words.extend([id.0, node.len() as u32]);
+            words.extend_from_slice(node);
             if words.len() >= BLOCK_WORDS {
                 write(&words)?;
                 words.clear();
@@ -79,14 +80,10 @@ impl SharedStore {
     /// requires that this store holds only a prefix of them.
     pub(crate) fn restore(&self, mut words: &[u32]) -> Option<()> {
         let mut heap = self.heap.lock();
-        while let Some(([id, shape, len], rest)) = words.split_first_chunk() {
-            let (items, rest) = rest.split_at_checked(*len as usize)?;
+        while let Some(([id, len], rest)) = words.split_first_chunk() {
+            let (node, rest) = rest.split_at_checked(*len as usize)?;
             let id = ValueId(*id);
-            let items = items.iter().copied().map(ValueId).collect::<Vec<_>>();
-            if id.is_immediate()
-                || id.tag() == PLACE
-                || heap.intern(id.tag(), ValueId(*shape), &items) != id
-            {
+            if id.is_immediate() || id.tag() == PLACE || heap.intern_words(node)? != id {
                 return None;
             }
             words = rest;
