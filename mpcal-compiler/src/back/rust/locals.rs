@@ -1,5 +1,7 @@
 //! The Rust locals of a critical section: their names, and those that stand for a definitely assigned variable.
 
+use std::collections::HashSet;
+
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
@@ -7,7 +9,7 @@ use super::Emitter;
 use super::analysis::uses::{is_mentioned, variables};
 use super::code::{Code, Scope, ValueCategory};
 use super::expression::{Rust, rust};
-use super::names::ident;
+use super::names::{ident, plain_text};
 use super::variants::Scrutinee;
 use crate::base::fresh_name::fresh_snake_name;
 use crate::ir::normal::{End, Section, Step};
@@ -35,13 +37,15 @@ impl Emitter<'_> {
     pub(super) fn fresh_local(&self, plain: &Ident, scope: &Scope) -> Ident {
         let may_be_shadowed =
             |name: &str| scope.function.binders.contains(name) || self.temporaries.contains(name);
-        fresh(plain, |name| is_free(name, scope) && !may_be_shadowed(name))
+        let is_free = free_names(scope);
+        fresh(plain, |name| is_free(name) && !may_be_shadowed(name))
     }
 
     /// Chooses a name for a local that differs from every name of the model.
     pub(super) fn fresh_temporary(&self, plain: &str, scope: &Scope) -> Ident {
+        let is_free = free_names(scope);
         fresh(&ident(plain), |name| {
-            is_free(name, scope) && !self.names.is_value(name)
+            is_free(name) && !self.names.is_value(name)
         })
     }
 
@@ -181,18 +185,28 @@ fn fresh(plain: &Ident, is_free: impl Fn(&str) -> bool) -> Ident {
 
 /// Returns `true` if no local in `scope` is called `name`.
 pub(super) fn is_free(name: &str, scope: &Scope) -> bool {
+    free_names(scope)(name)
+}
+
+/// Returns the test [`is_free`] for `scope`, which lists the scope's names only once for any number of candidates.
+fn free_names(scope: &Scope) -> impl Fn(&str) -> bool {
     let fields = scope.variants.values().flat_map(|fields| fields.values());
-    let mut in_scope = scope
+    let in_scope = scope
         .bounds
         .values()
         .chain(scope.names.values())
         .chain(fields);
-    let name = ident(name).to_string();
-    let is_reserved = RESERVED.contains(&&*name)
-        || scope.members.is_none() && RESERVED_ELSEWHERE.contains(&&*name);
-    !is_reserved
-        && scope.locals.iter().all(|local| *local != name)
-        && !in_scope.any(|c| is_local(c, &name))
+    let taken: HashSet<String> = in_scope
+        .filter_map(|code| code.slot.as_ref().unwrap_or(&code.rust).as_name())
+        .chain(scope.locals.iter().map(plain_text))
+        .collect();
+
+    move |name| {
+        let name = plain_text(&ident(name));
+        let is_reserved = RESERVED.contains(&&*name)
+            || scope.members.is_none() && RESERVED_ELSEWHERE.contains(&&*name);
+        !is_reserved && !taken.contains(&name)
+    }
 }
 
 fn is_local(code: &Code, name: &str) -> bool {

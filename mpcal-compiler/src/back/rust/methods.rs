@@ -19,7 +19,7 @@ use super::code::{Code, Scope, ValueCategory};
 use super::expression::{Rust, mentions, mentions_local, rust};
 use super::macro_arguments::MacroArgument;
 use super::name_allocator::NameSet;
-use super::names::{ident, snake};
+use super::names::{ident, plain_text, snake};
 use super::outline::{Fragment, Function};
 use super::variants::{Scrutinee, VariantBindings};
 use crate::base::fresh_name::fresh_snake_name;
@@ -37,6 +37,8 @@ pub(super) struct Members {
     /// The names that no method may have, including those of the critical sections.
     pub(super) reserved: NameSet,
     pub(super) methods: Vec<Method>,
+    /// The names of `methods`, without a `r#`.
+    pub(super) method_names: HashSet<String>,
     /// See [`Scope::call_count`].
     pub(super) call_count: usize,
     /// The macro calls that pass only names, because passing other arguments has made their code worse.
@@ -84,6 +86,7 @@ struct Callee {
 impl Members {
     /// Returns the definitions of the methods: the branches, then the macros, each in source order.
     pub(super) fn definitions(&mut self) -> Vec<TokenStream> {
+        self.method_names.clear();
         let mut methods = std::mem::take(&mut self.methods);
         methods.sort_by_key(|method| (method.is_macro, method.key.0.start));
         methods.into_iter().map(|method| method.tokens).collect()
@@ -113,16 +116,14 @@ impl Members {
         } else {
             name.clone()
         };
-        let taken: HashSet<String> = methods
-            .iter()
-            .map(|method| method.name.to_string().replace("r#", ""))
-            .collect();
+        let taken = &mut self.method_names;
         let is_free = |name: &str| {
             !reserved.contains(name)
                 && !taken.contains(name)
                 && !taken.contains(&ident(name).to_string())
         };
         let name = ident(&fresh_snake_name(&stem, is_free));
+        taken.insert(plain_text(&name));
         methods.push(Method {
             name: name.clone(),
             key,
@@ -130,6 +131,13 @@ impl Members {
             tokens: quote!(#doc fn #name #rest),
         });
         name
+    }
+
+    /// Removes all but the first `count` methods.
+    pub(super) fn truncate(&mut self, count: usize) {
+        for method in self.methods.drain(count..) {
+            self.method_names.remove(&plain_text(&method.name));
+        }
     }
 }
 

@@ -77,6 +77,11 @@ pub(super) fn ident(name: &str) -> Ident {
     }
 }
 
+/// Returns the text of `name` without a `r#`.
+pub(super) fn plain_text(name: &Ident) -> String {
+    name.to_string().trim_start_matches("r#").to_owned()
+}
+
 /// Escapes `gen` in the type of a `@rust` or `@resource` annotation, which has no syntax for raw identifiers.
 ///
 /// `gen` is a keyword only since Rust's 2024 edition, and a common name for a module of generated code. The output of

@@ -298,7 +298,7 @@ impl Emitter<'_> {
                     .any(|argument| argument.subject.is_none())
             {
                 members.borrow_mut().names_only.insert(id);
-                members.borrow_mut().methods.truncate(method_count);
+                members.borrow_mut().truncate(method_count);
                 continue;
             }
             self.keep(report);

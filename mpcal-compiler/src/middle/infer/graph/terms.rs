@@ -148,17 +148,25 @@ impl Graph {
         };
         solver.rows = self.members.iter().map(row).collect();
 
+        // Many nodes share a member, which may have hundreds of names.
+        let mut tag_rows = vec![None; self.members.len()];
         solver.terms = vec![Term::Free; self.nodes.len()];
         for (id, node) in self.nodes.iter().enumerate() {
             solver.terms[id] = match node.parent {
                 Some(parent) => Term::Link(self.find(parent)),
                 None if node.is_dynamic => Term::Dynamic,
-                None => self.export_node(node, solver),
+                None => self.export_node(node, solver, &mut tag_rows),
             };
         }
     }
 
-    fn export_node(&self, node: &Node, solver: &mut Solver) -> Term {
+    /// Returns the term for `node`. `tag_rows` has the row of each member with names that has been exported.
+    fn export_node(
+        &self,
+        node: &Node,
+        solver: &mut Solver,
+        tag_rows: &mut [Option<usize>],
+    ) -> Term {
         let mut placeholders = TagRow::default();
         let mut kinds = KindMap::new();
         for (&kind, &member) in &node.members {
@@ -169,7 +177,7 @@ impl Graph {
                     .names
                     .extend(self.member(member).names.iter().cloned());
             } else if self.member(member).map.is_none() {
-                let term = self.export_member(kind, member, solver);
+                let term = self.export_member(kind, member, solver, tag_rows);
                 let position = term
                     .kind()
                     .filter(|_| kind != Kind::Model)
@@ -196,7 +204,13 @@ impl Graph {
         Term::Link(solver.tag_row(placeholders))
     }
 
-    fn export_member(&self, kind: Kind, id: MemberId, solver: &mut Solver) -> Term {
+    fn export_member(
+        &self,
+        kind: Kind,
+        id: MemberId,
+        solver: &mut Solver,
+        tag_rows: &mut [Option<usize>],
+    ) -> Term {
         let member = self.member(id);
         let mut part = |part| {
             member
@@ -234,14 +248,17 @@ impl Graph {
                 }
             }
             Kind::Nil(_) | Kind::Model | Kind::Str => {
-                solver.tags.push(TagRow {
-                    names: member.names.clone(),
-                    any_string: member.is_open && kind == Kind::Str,
-                    any_model: member.is_open && kind == Kind::Model,
-                    compared: !member.compared.is_empty(),
-                    ..TagRow::default()
+                let row = tag_rows[self.find_member(id)].get_or_insert_with(|| {
+                    solver.tags.push(TagRow {
+                        names: member.names.clone(),
+                        any_string: member.is_open && kind == Kind::Str,
+                        any_model: member.is_open && kind == Kind::Model,
+                        compared: !member.compared.is_empty(),
+                        ..TagRow::default()
+                    });
+                    solver.tags.len() - 1
                 });
-                Term::Tags(solver.tags.len() - 1)
+                Term::Tags(*row)
             }
         }
     }
