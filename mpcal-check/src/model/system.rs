@@ -120,6 +120,20 @@ pub trait System: Sync {
         false
     }
 
+    /// Returns `true` if different states have the same [key](Worker::key) only if they are bisimilar. Liveness checking
+    /// then replays its counterexamples on real states.
+    #[doc(hidden)]
+    fn has_bisimilar_keys(&self) -> bool {
+        false
+    }
+
+    /// Returns `true` if the [bisimulation](Self::has_bisimilar_keys) may exchange fairness conditions. It must keep
+    /// their conjunction, which may only constrain the cycle in which a behaviour ends.
+    #[doc(hidden)]
+    fn permutes_fairness(&self) -> bool {
+        false
+    }
+
     /// Returns `true` if breadth-first search must report the failure that a checker would find first if it called
     /// [`Worker::check_state`] as soon as it discovered a state, as TLC does. Default: `false`.
     fn checks_states_on_discovery(&self) -> bool {
@@ -224,6 +238,13 @@ pub trait Worker {
     /// system overrides this method to implement views or symmetry reduction.
     fn key(&mut self, state: &StateVector) -> Fingerprint {
         Fingerprint::of(state)
+    }
+
+    /// Returns a fingerprint like [`key`](Self::key), for the part of a reduction that
+    /// [exchanges no fairness conditions](System::permutes_fairness).
+    #[doc(hidden)]
+    fn pinned_key(&mut self, state: &StateVector) -> Fingerprint {
+        self.key(state)
     }
 
     /// Calls `visit` for each successor of `state`, in a deterministic order.

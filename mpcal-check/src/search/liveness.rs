@@ -11,6 +11,9 @@
 //!
 //! The checker first finds the fair cycles, once for all properties. For each conjunct of a property, it then looks
 //! among them for cycles on which a violation could end. Only if there are some does it search for a path to one.
+//!
+//! The graph of a reduced search is a quotient. [`lifting`] restores the cycles on which fairness tells symmetric
+//! processes apart, and [`replay`] turns a counterexample into a real behaviour.
 
 mod behaviours;
 mod components;
@@ -19,11 +22,13 @@ mod dead_ends;
 mod definedness;
 mod evaluator;
 mod formulas;
+mod lifting;
 pub(crate) mod monitor;
 mod paths;
 mod product;
 pub(crate) mod recorder;
 mod regions;
+mod replay;
 mod state_set;
 mod tarjan;
 #[cfg(test)]
@@ -44,10 +49,12 @@ use self::formulas::Quantifier::{All, Any};
 use self::formulas::{FormulaId, Formulas};
 use self::product::Behaviour;
 use self::recorder::{Recorder, StutterTest};
+use self::replay::Replayer;
 use crate::model::fingerprint::Fingerprint;
 pub use crate::model::formula::Formula;
 use crate::model::system::{Action, Failure, Fairness, System, Worker, each_difference};
-use crate::search::graph::{Graph, initial_failure};
+use crate::search::Spill;
+use crate::search::graph::{Graph, Path, initial_failure};
 use crate::search::pool::WorkerPool;
 
 /// A named temporal property that every fair behaviour must satisfy.
@@ -171,6 +178,13 @@ struct LivenessChecker {
     finds_cut_offs: bool,
     /// The result of that search, once it has started. A failure there does not affect the verdict.
     cut_offs: Option<Result<Vec<CutOff>, Halt>>,
+    /// The source of real behaviours, if the graph is a quotient.
+    replayer: Option<Replayer>,
+    /// `true` if the cycles of the graph must be [lifted](lifting).
+    lifts_cycles: bool,
+    /// The width of a state and the memory budget, for a lifted graph.
+    width: usize,
+    spill: Option<Spill>,
 }
 
 impl LivenessChecker {
@@ -213,6 +227,12 @@ impl LivenessChecker {
             violations,
             finds_cut_offs: false,
             cut_offs: None,
+            replayer: system
+                .has_bisimilar_keys()
+                .then(|| Replayer::new(system, properties)),
+            lifts_cycles: system.permutes_fairness(),
+            width: system.width(),
+            spill: None,
         })
     }
 
@@ -235,10 +255,9 @@ impl LivenessChecker {
         on_violation: &dyn Fn(&Arc<str>),
     ) -> io::Result<Checked> {
         let mut at = 0;
-        let found = self.search(graph, worker, should_stop, on_violation, &mut at);
+        let found = self.counterexample(graph, worker, should_stop, on_violation, &mut at);
         let name = || self.violations[at].0.clone();
-        let lasso = |behaviour| paths::lasso(name(), behaviour, graph, worker);
-        Ok(match found.and_then(|found| found.map(lasso).transpose()) {
+        Ok(match found {
             Ok(found) => Ok(found),
             Err(Halt::Stopped) => Ok(None),
             Err(Halt::Failed(failure, state)) => Err((*failure, state)),
@@ -248,6 +267,79 @@ impl LivenessChecker {
             )),
             Err(Halt::Io(error)) => return Err(error),
         })
+    }
+
+    /// Returns the result of [`search`](Self::search) as states and actions.
+    fn counterexample(
+        &mut self,
+        graph: &GraphReader<'_>,
+        worker: &mut impl Worker,
+        should_stop: &dyn Fn() -> bool,
+        on_violation: &dyn Fn(&Arc<str>),
+        at: &mut usize,
+    ) -> Result<Option<Lasso>, Halt> {
+        if let Some(lifted) = self.lift_cycles(graph, worker, should_stop)? {
+            let lifted = GraphReader::new(&lifted, true);
+            return self.lifted_counterexample(
+                graph,
+                &lifted,
+                worker,
+                should_stop,
+                on_violation,
+                at,
+            );
+        }
+
+        let Some(behaviour) = self.search(graph, worker, should_stop, on_violation, at)? else {
+            return Ok(None);
+        };
+        let first = paths::row(graph, behaviour.first())?;
+        self.lasso(*at, first, behaviour, graph, worker).map(Some)
+    }
+
+    /// Converts a `behaviour` for the violation with the index `at`. It starts in the initial state `first`, or in an
+    /// equivalent state.
+    fn lasso(
+        &self,
+        at: usize,
+        first: Vec<u32>,
+        behaviour: Behaviour,
+        graph: &GraphReader<'_>,
+        worker: &mut impl Worker,
+    ) -> Result<Lasso, Halt> {
+        let Behaviour { prefix, cycle } = paths::shortened(behaviour);
+        let (steps, back_to) = match &self.replayer {
+            Some(replayer) => replayer.lasso(graph, worker, &first, &prefix, &cycle)?,
+            None => {
+                let back_to = (!cycle.is_empty()).then_some(prefix.len());
+                (
+                    paths::decode(graph, worker, &[prefix, cycle].concat())?,
+                    back_to,
+                )
+            }
+        };
+        Ok(Lasso {
+            property: self.violations[at].0.clone(),
+            first,
+            steps,
+            back_to,
+        })
+    }
+
+    /// Returns a shortest behaviour that ends in `state`, or in an equivalent state.
+    fn path_to(
+        &self,
+        graph: &GraphReader<'_>,
+        worker: &mut impl Worker,
+        state: u32,
+    ) -> Result<Path, Halt> {
+        let steps = paths::steps_from_start(graph, state)?;
+        let first = paths::row(graph, steps.first().map_or(state, |step| step.from))?;
+        let steps = match &self.replayer {
+            Some(replayer) => replayer.lasso(graph, worker, &first, &steps, &[])?.0,
+            None => paths::decode(graph, worker, &steps)?,
+        };
+        Ok((first, steps))
     }
 
     /// Searches for a fair behaviour that satisfies one of `violations`, and leaves the index of that one in `at`.

@@ -12,7 +12,6 @@ use mpcal_values::EvalError;
 use super::behaviours::BehaviourGraph;
 use super::behaviours::reader::GraphReader;
 use super::components::table_bytes;
-use super::paths::path_to;
 use super::recorder::Recorder;
 use super::{CutOff, Lasso, LivenessChecker, Property};
 use crate::model::system::{Failure, System};
@@ -53,11 +52,14 @@ impl<'s, S: System> LivenessMonitor<'s, S> {
         spill: Option<&Spill>,
     ) -> Result<Self, EvalError> {
         let worker = system.worker()?;
-        let checker = LivenessChecker::new(system, properties)?;
+        let mut checker = LivenessChecker::new(system, properties)?;
+        checker.spill = spill.cloned();
 
         // Under a view or a symmetry, an edge ends in a representative of the real successor. A step predicate would
-        // then be evaluated on a step that the system never takes.
-        let keeps_successors = checker.formulas.has_step_predicates() && !system.has_exact_keys();
+        // then be evaluated on a step that the system never takes, and a step to an equivalent state would pass
+        // for stuttering.
+        let keeps_successors = system.has_bisimilar_keys()
+            || checker.formulas.has_step_predicates() && !system.has_exact_keys();
         let graph = BehaviourGraph::new(system.width(), keeps_successors, spill);
         Ok(Self {
             system,
@@ -238,7 +240,7 @@ impl<'s, S: System> LivenessMonitor<'s, S> {
         if outcome.is_err() {
             deadline.watch.set();
         }
-        let mut path_to = |state| path_to(&graph, worker, state).ok();
+        let mut path_to = |state| checker.path_to(&graph, worker, state).ok();
         self.outcome = outcome.map_err(|(failure, state)| (failure, state.and_then(&mut path_to)));
         // The search for dead ends starts after the verdict, so a limit that ends it leaves the check complete.
         Ok(!is_stopped.get() || checker.cut_offs.is_some())

@@ -1,17 +1,19 @@
 //! Shortest paths in the behaviour graph, and their conversion to the states and actions of a counterexample.
 
-use std::sync::Arc;
+use std::io;
 
-use super::Lasso;
 use super::behaviours::reader::{GraphReader, Step};
 use super::evaluator::{Halt, TruthTable};
 use super::product::Behaviour;
-use crate::model::system::Worker;
-use crate::search::graph::{Path, find_action};
+use crate::model::system::{Action, Worker};
+use crate::search::graph::find_action;
 use crate::store::spill_vec::SpillVec;
 
 /// The parent of an entry at which a search starts.
 pub(super) const NO_PARENT: u32 = u32::MAX;
+
+/// An action, and the state to which it leads.
+pub(super) type Move = (Action, Vec<u32>);
 
 /// The role of a step in the search for a path.
 pub(super) enum Role {
@@ -72,34 +74,25 @@ pub(super) fn steps_to<const N: usize>(
     Ok(steps)
 }
 
-/// Returns a shortest behaviour that ends in `state`.
-pub(super) fn path_to(
-    graph: &GraphReader<'_>,
-    worker: &mut impl Worker,
-    state: u32,
-) -> Result<Path, Halt> {
+/// Returns a shortest path from an initial state to `state`.
+pub(super) fn steps_from_start(graph: &GraphReader<'_>, state: u32) -> Result<Vec<Step>, Halt> {
     if graph.initial().contains(state) {
-        return decode(graph, worker, state, &[]);
+        return Ok(Vec::new());
     }
-    let steps = shortest_path(graph, graph.initial().iter(), |step| match step.to {
+    shortest_path(graph, graph.initial().iter(), |step| match step.to {
         to if to == state => Ok(Role::Goal),
         to if graph.is_expanded(to) => Ok(Role::Allowed),
         _ => Ok(Role::Forbidden),
-    })?;
-    decode(graph, worker, steps[0].from, &steps)
+    })
 }
 
-/// Converts `behaviour` to states and actions, without its stuttering steps.
-pub(super) fn lasso(
-    property: Arc<str>,
+/// Returns the behaviour without its stuttering steps, and with the shortest prefix.
+pub(super) fn shortened(
     Behaviour {
         mut prefix,
         mut cycle,
     }: Behaviour,
-    graph: &GraphReader<'_>,
-    worker: &mut impl Worker,
-) -> Result<Lasso, Halt> {
-    let first = prefix.first().unwrap_or(&cycle[0]).from;
+) -> Behaviour {
     [&mut prefix, &mut cycle]
         .into_iter()
         .for_each(|steps| steps.retain(|step| !step.is_stutter()));
@@ -108,36 +101,45 @@ pub(super) fn lasso(
         prefix.pop();
         cycle.rotate_right(1);
     }
-    let back_to = (!cycle.is_empty()).then_some(prefix.len());
-    let (first, steps) = decode(graph, worker, first, &[prefix, cycle].concat())?;
-    Ok(Lasso {
-        property,
-        first,
-        steps,
-        back_to,
-    })
+    Behaviour { prefix, cycle }
 }
 
-/// Returns the state `first`, and the action and the target of each of the `steps` from it.
-fn decode(
+/// Returns the state vector of `state`.
+pub(super) fn row(graph: &GraphReader<'_>, state: u32) -> io::Result<Vec<u32>> {
+    let mut row = Vec::new();
+    graph.row(state, &mut row).map(|()| row)
+}
+
+/// Returns the action and the target of each of the `steps`.
+pub(super) fn decode(
     graph: &GraphReader<'_>,
     worker: &mut impl Worker,
-    first: u32,
     steps: &[Step],
-) -> Result<Path, Halt> {
-    let row = |state| {
-        let mut row = Vec::new();
-        graph.row(state, &mut row).map(|()| row)
-    };
+) -> Result<Vec<Move>, Halt> {
     let mut decoded = Vec::new();
     let mut successor = Vec::new();
     for step in steps {
         graph.successor(*step, &mut successor)?;
-        let action = find_action(worker, &row(step.from)?, &successor, graph.fair(*step));
+        let action = find_action(
+            worker,
+            &row(graph, step.from)?,
+            &successor,
+            graph.fair(*step),
+        );
         decoded.push((
             action.map_err(|failure| Halt::failed(failure, None))?,
-            row(step.to)?,
+            row(graph, step.to)?,
         ));
     }
-    Ok((row(first)?, decoded))
+    Ok(decoded)
+}
+
+/// Returns the successors of `state` that differ from it.
+pub(super) fn moves(worker: &mut impl Worker, state: &[u32]) -> Result<Vec<Move>, Halt> {
+    let mut moves = Vec::new();
+    let status = worker.steps(state, &mut |action, next| {
+        moves.extend((next != state).then(|| (action, next.to_vec())));
+    });
+    status.map_err(|failure| Halt::failed(failure, None))?;
+    Ok(moves)
 }

@@ -35,6 +35,13 @@ pub(super) struct Behaviour {
     pub(super) cycle: Vec<Step>,
 }
 
+impl Behaviour {
+    /// Returns the initial state.
+    pub(super) fn first(&self) -> u32 {
+        self.prefix.first().unwrap_or(&self.cycle[0]).from
+    }
+}
+
 /// A state of the automaton.
 struct Obligation {
     formula: FormulaId,
