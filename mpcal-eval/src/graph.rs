@@ -17,8 +17,12 @@ pub(crate) struct Graph {
     pub(crate) nodes: Vec<Node>,
     /// The next-state relation.
     pub(crate) next: NodeId,
-    /// The invariants, properties and constraints.
+    /// The invariants, properties and constraints, and the parts of the fairness conditions that `next` does not cover.
     pub(crate) observers: Vec<NodeId>,
+    /// The patterns for each of whose values a liveness check has separate predicates, each with its quantifier.
+    pub(crate) temporal_names: Vec<(NodeId, Location)>,
+    /// The same for the fairness conditions, if they only constrain the cycle in which a behaviour ends.
+    pub(crate) fair_names: Vec<NodeId>,
     /// `true` if `\cdot` or a recursion may assign variables in a way that the nodes do not show.
     pub(crate) has_hidden_writes: bool,
 }
@@ -30,7 +34,7 @@ pub(crate) struct Node {
     pub(crate) location: Location,
     /// `true` for a statement, and for a term with a prime outside `ENABLED`.
     pub(crate) is_action: bool,
-    /// `true` for a formula that contains `[]`.
+    /// `true` for a formula that contains `[]`, `<>` or `~>`.
     pub(crate) is_temporal: bool,
 }
 
@@ -97,7 +101,9 @@ impl Index<NodeId> for Graph {
 
 impl Graph {
     pub(crate) fn add(&mut self, form: Form, operands: Vec<NodeId>, location: Location) -> NodeId {
-        use Builtin::{ActionAndChange, ActionOrStutter, Prime, Unchanged};
+        use Builtin::{
+            ActionAndChange, ActionOrStutter, Always, Eventually, LeadsTo, Prime, Unchanged,
+        };
 
         let has_action = operands.iter().any(|operand| self[*operand].is_action);
         let is_action = has_action && form != Form::Builtin(Builtin::Enabled)
@@ -105,7 +111,7 @@ impl Graph {
                 form,
                 Form::Builtin(Prime | Unchanged | ActionOrStutter | ActionAndChange)
             );
-        let is_temporal = form == Form::Builtin(Builtin::Always)
+        let is_temporal = matches!(form, Form::Builtin(Always | Eventually | LeadsTo))
             || operands.iter().any(|operand| self[*operand].is_temporal);
 
         self.nodes.push(Node {

@@ -1,5 +1,6 @@
 //! [`Program`], a compiled specification, which all threads of a check share.
 
+mod budget;
 mod digests;
 mod distribution;
 mod evaluator;

@@ -1,19 +1,39 @@
-//! State-space reductions that preserve the verdict of every safety property.
+//! State-space reductions that preserve the verdict.
 //!
-//! A reduction changes only the digest of a state, so the search still stores and reports real states. Two states get
-//! one digest only if they are bisimilar: they satisfy the same predicates, and have equivalent successors.
-//! They also have the same evaluation errors, with the exceptions that `docs/checker-reference.md` lists.
+//! A reduction changes only the digest of a state, or leaves out initial states, so the search still stores and reports
+//! real states. Two states get one digest only if they are bisimilar: they satisfy the same predicates, and have
+//! equivalent successors. They also have the same evaluation errors, with the exceptions that
+//! `docs/checker-reference.md` lists.
+//!
+//! # Liveness
+//!
+//! Bisimilar states have the same behaviours, if the bisimulation respects each predicate of the temporal formulas. The
+//! checker evaluates an action on the real step, before its target is replaced by an equivalent state. Three things
+//! need care:
+//!
+//! * `\A x \in S : F(x)` has separate predicates for each `x` if `F` is temporal, and a permutation of `S` would exchange
+//!   them. The sort of `x` is therefore not permuted.
+//! * The exception is fairness, if it constrains only the cycle in which a behaviour ends. A permutation keeps the
+//!   conjunction of all conditions, and on cycles the checker tells them apart by *pinned* digests, under which their
+//!   atoms keep their names.
+//! * `WF_vars(A)` mentions every variable. If `A` is a part of the next-state relation, equivalent states still have
+//!   equivalent `A` steps, provided that `masks` keeps them from stuttering. A step of another action may satisfy `A` in
+//!   only one of the states, but then the other has an `A` step to the same class, which a cycle can take in a later round.
+//!
+//! # Modules
 //!
 //! | modules | job |
 //! | --- | --- |
 //! | `reads`, `flow`, `masks` | find the variables that are history, or dead at a label |
 //! | `sorts`, `signatures`, `folds`, `inference`, `classes`, `symmetry` | infer the scalars that can be permuted |
+//! | `budget` | finds the crashes that change nothing |
 //! | `mixtures` | finds the ill-typed values for which a reduction may hide an error |
 //! | `planning` | runs those analyses on the `Graph` of a specification |
 //! | `facts`, `fragments`, `canonical`, `digests` | compute the digests during a search |
 //!
 //! The inferred classes are the scalarsets of Ip and Dill, "Better verification through symmetry" (1996).
 
+mod budget;
 mod canonical;
 mod classes;
 mod digests;
@@ -30,6 +50,7 @@ mod signatures;
 mod sorts;
 mod symmetry;
 
+use self::budget::Budget;
 pub(crate) use self::digests::Canonicalizer;
 use self::masks::{Mask, Process};
 pub(crate) use self::planning::Planner;
@@ -42,8 +63,10 @@ use crate::value::ValueId;
 pub struct ReductionOptions {
     /// `true` if a state without successors is an error.
     pub checks_deadlock: bool,
-    /// `true` if the test for an idle state sets counters back, so that they may issue an id again.
-    pub refills_counters: bool,
+    /// `true` if the search checks liveness properties.
+    pub checks_liveness: bool,
+    /// The least value that the test for an idle state gives a counter, or `None` if the search has no such test.
+    pub least_refill: Option<i64>,
     /// `true` to infer no symmetry.
     pub omits_symmetry: bool,
     /// `true` if the user has not asked for the analysis, which then gives up on a costly initial predicate.
@@ -70,7 +93,7 @@ pub enum FindingKind {
     History,
     /// A variable is ignored at some labels.
     Dead,
-    /// The step that ends the faults is not followed.
+    /// The step that ends the faults, or a harmless fault, is not followed.
     Faults,
     /// A reduction does not apply.
     Obstacle,
@@ -101,9 +124,20 @@ pub struct Reduction {
     counters: Vec<usize>,
     /// The variable that ends the faults, if the search need not set it.
     fault_flag: Option<usize>,
+    budget: Option<Budget>,
 }
 
 impl Reduction {
+    /// Returns the budget that is 0 in all initial states of the search.
+    pub(crate) fn budget(&self) -> Option<&Budget> {
+        self.budget.as_ref()
+    }
+
+    /// Returns `true` if a permutation may exchange fairness conditions.
+    pub(crate) fn permutes_fairness(&self) -> bool {
+        self.symmetry.fair_atoms != 0
+    }
+
     /// Returns the quantifiers that must be [exhaustive](crate::machine::Machine::exhaust), if there is a symmetry.
     pub(crate) fn quantifiers(&self) -> Option<Vec<Location>> {
         (!self.symmetry.atoms.is_empty()).then(|| self.symmetry.quantifiers.clone())

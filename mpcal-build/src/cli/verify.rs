@@ -152,7 +152,7 @@ pub(super) struct Verify {
     /// Explore only one of each set of equivalent states.
     ///
     /// Infers which process ids and values are symmetric, and ignores history and dead variables. The report names each
-    /// reduction, and the expression that breaks a symmetry. A liveness property rules out all of them.
+    /// reduction, and the expression that breaks a symmetry.
     #[arg(long, conflicts_with_all = ["simulate", "compiled"])]
     #[arg(help_heading = SEARCH)]
     reduce: bool,

@@ -142,12 +142,14 @@ fn an_inferred_symmetry_has_the_count_of_a_declared_one() {
 }
 
 #[test]
-fn liveness_and_a_view_leave_the_count_unchanged() {
-    for entry in ["PROPERTY AllVote", "VIEW vars"] {
-        assert_eq!(
-            election_counts(&format!("{{1, 2, 3, 4}} {entry}")),
-            (272, 272),
-            "{entry}"
-        );
-    }
+fn a_symmetric_liveness_property_costs_no_states() {
+    assert_eq!(
+        election_counts("{1, 2, 3, 4} PROPERTY AllVote"),
+        election_counts("{1, 2, 3, 4}")
+    );
+}
+
+#[test]
+fn a_view_leaves_the_count_unchanged() {
+    assert_eq!(election_counts("{1, 2, 3, 4} VIEW vars"), (272, 272));
 }

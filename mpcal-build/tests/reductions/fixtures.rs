@@ -76,7 +76,11 @@ impl Case {
             return Ok("too large without the flag");
         }
 
-        reduced.check_against(&full)?;
+        // The report does not tell a behaviour that stutters from the violation of an action property.
+        let may_be_lasso = full
+            .error()
+            .is_some_and(|error| error.starts_with("property "));
+        reduced.check_verdict(&full, !may_be_lasso)?;
         Ok(match full.error() {
             _ if full.json.is_null() => "refused",
             _ if reduced.kinds().is_empty() => "no reduction applies",
@@ -85,7 +89,7 @@ impl Case {
         })
     }
 
-    /// Returns this case without its properties, if it has any, because liveness turns the reductions off.
+    /// Returns this case without its properties, if it has any, because liveness limits the reductions.
     fn without_properties(&self, scratch: &Project) -> Option<Self> {
         let text = fs::read_to_string(self.configuration.as_ref()?).ok()?;
         let rest = without_properties(&text);

@@ -2,8 +2,10 @@
 
 mod analyses;
 mod counts;
+mod faults;
 mod fixtures;
 mod generated;
+mod liveness;
 mod models;
 mod report;
 mod searches;

@@ -825,6 +825,14 @@ impl System for Specification {
         !self.context.program.identifies_states() && !self.context.program.is_stateful()
     }
 
+    fn has_bisimilar_keys(&self) -> bool {
+        self.context.program.is_reduced()
+    }
+
+    fn permutes_fairness(&self) -> bool {
+        self.context.program.permutes_fairness()
+    }
+
     fn checks_states_on_discovery(&self) -> bool {
         // Archetypes take their steps in another order than TLC, so its first failure cannot be matched anyway.
         self.archetypes().is_none()
@@ -835,8 +843,9 @@ impl System for Specification {
     }
 
     fn finds_cut_offs(&self) -> bool {
-        // A reduced graph has cycles that no behaviour has, and further evaluations could change the registers.
-        self.finds_vacuity && self.has_exact_keys() && self.has_constrained_liveness()
+        // A view or a declared symmetry adds cycles, and further evaluations could change the registers.
+        let has_real_cycles = self.has_exact_keys() || self.has_bisimilar_keys();
+        self.finds_vacuity && has_real_cycles && self.has_constrained_liveness()
     }
 
     fn stop_reason(&self) -> Option<String> {

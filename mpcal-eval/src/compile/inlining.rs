@@ -2,13 +2,14 @@
 //!
 //! The initial predicate is left out: a reduction only has to preserve the future of each state.
 
+mod fairness;
 mod statements;
 
 use foldhash::{HashMap, HashSet};
 
 use super::analysis::{Level, address};
 use super::scope::{self, Callee, Scope};
-use super::{Compiler, Obligation, Scoped};
+use super::{Compiler, Obligation, Scoped, Temporal};
 use crate::graph::{Binding, Form, Graph, NodeId};
 use crate::library::{self, Effect};
 use crate::machine::{Error, ErrorKind, Machine};
@@ -48,13 +49,21 @@ struct Inliner<'c, 's> {
     /// The addresses of the constant terms that have exceeded their budget.
     costly: HashSet<usize>,
     is_in_enabled: bool,
+    checks_liveness: bool,
+    /// `true` while [plain](fairness) fairness conditions are inlined.
+    is_in_plain_fairness: bool,
     term_count: usize,
     depth: usize,
 }
 
 impl<'s> Compiler<'s> {
     /// Returns the graph of the specification, whose constants are in the store of this compiler's machine.
-    pub(crate) fn graph(&mut self, processes: Option<&'s Processes>) -> Outcome<Graph> {
+    /// `fairness` has the compiled temporal conjuncts of the specification, or is `None` without a liveness check.
+    pub(crate) fn graph(
+        &mut self,
+        processes: Option<&'s Processes>,
+        fairness: Option<&[Temporal]>,
+    ) -> Outcome<Graph> {
         let spec = self.spec;
         let mut inliner = Inliner {
             compiler: self,
@@ -65,6 +74,8 @@ impl<'s> Compiler<'s> {
             checked: HashSet::default(),
             costly: HashSet::default(),
             is_in_enabled: false,
+            checks_liveness: fairness.is_some(),
+            is_in_plain_fairness: false,
             term_count: 0,
             depth: 0,
         };
@@ -90,6 +101,11 @@ impl<'s> Compiler<'s> {
             let observer = inliner.root(Scoped::closed(term))?;
             inliner.graph.observers.push(observer);
         }
+
+        // Definitions are shared, so this must come last: a property has no plain fairness conditions.
+        if let Some(compiled) = fairness {
+            inliner.fairness(compiled)?;
+        }
         Ok(inliner.graph)
     }
 }
@@ -102,6 +118,7 @@ impl<'s> Inliner<'_, 's> {
                 self.refuse_effects(&formula.term)?;
                 for obligation in self.compiler.obligations(Scoped::closed(&formula.term))? {
                     if let Obligation::Steps { action, .. } = obligation {
+                        self.compiler.subactions.relation = Some(action);
                         return self.term(action);
                     }
                 }
@@ -313,6 +330,9 @@ impl<'s> Inliner<'_, 's> {
                 false => names[0],
             };
             operands.extend([pattern, self.term(t.with(&binder.set))?]);
+            if self.checks_liveness && self.compiler.level(t) == Level::Temporal {
+                self.graph.temporal_names.push((pattern, t.location()));
+            }
         }
 
         operands.push(self.term(Scoped { term: body, scope })?);
@@ -344,6 +364,9 @@ impl<'s> Inliner<'_, 's> {
                 self.terms(t, &terms[..count])?
             }
 
+            (Builtin::WeakFairness | Builtin::StrongFairness, _) if self.checks_liveness => {
+                return self.fairness_condition(t, terms);
+            }
             (Builtin::Enabled, [_]) => {
                 let outer = std::mem::replace(&mut self.is_in_enabled, true);
                 let operands = self.terms(t, terms)?;

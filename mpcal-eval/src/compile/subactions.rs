@@ -40,7 +40,8 @@ enum Token {
 #[derive(Default)]
 pub(super) struct Subactions<'s> {
     pub(super) relation: Option<Scoped<'s>>,
-    signatures: Option<HashSet<Vec<Token>>>,
+    /// The signatures with and without the first conjuncts of the alternatives.
+    signatures: [Option<HashSet<Vec<Token>>>; 2],
 }
 
 /// A traversal of the choices at the top of an action.
@@ -55,28 +56,45 @@ struct Splitter<'c, 's> {
     known: &'c mut HashSet<Vec<Token>>,
     /// `true` while the relation is traversed, and `false` while an action is looked up.
     is_recording: bool,
+    /// `true` if the first conjunct of an alternative counts as one too.
+    splits_conjunctions: bool,
 }
 
 impl<'s> Compiler<'s> {
     /// Returns `true` if `action` is a choice between subactions.
     pub(super) fn is_explored(&mut self, action: Scoped<'s>) -> bool {
+        self.look_up(action, false)
+    }
+
+    /// Returns `true` if `action` is a choice between whole alternatives, so that the relation allows each of its steps.
+    pub(super) fn implies_relation(&mut self, action: Scoped<'s>) -> bool {
+        self.look_up(action, true)
+    }
+
+    fn look_up(&mut self, action: Scoped<'s>, is_whole: bool) -> bool {
         let Some(relation) = self.subactions.relation else {
             return false;
         };
-        let mut known = self.subactions.signatures.take().unwrap_or_else(|| {
+        let cached = self.subactions.signatures[usize::from(is_whole)].take();
+        let mut known = cached.unwrap_or_else(|| {
             let mut known = HashSet::default();
-            self.traverse(relation, &mut known, true);
+            self.traverse(relation, &mut known, true, !is_whole);
             known
         });
 
-        let is_explored = self.traverse(action, &mut known, false);
-        self.subactions.signatures = Some(known);
-        is_explored
+        let is_found = self.traverse(action, &mut known, false, false);
+        self.subactions.signatures[usize::from(is_whole)] = Some(known);
+        is_found
     }
 
-    /// Returns the state predicate `guard` if `action` is `guard /\ rest` and `rest` is explored. PlusCal exempts a label
-    /// from fairness in this way.
+    /// Returns the state predicate `guard` if `action` is `guard /\ rest` and `rest` is explored.
     pub(super) fn guard_of_explored(&mut self, action: Scoped<'s>) -> Option<Scoped<'s>> {
+        let [guard, rest] = self.split_guard(action)?;
+        self.is_explored(rest).then_some(guard)
+    }
+
+    /// Splits `guard /\ rest`, where `guard` is a state predicate. PlusCal exempts a label from fairness in this way.
+    pub(super) fn split_guard(&mut self, action: Scoped<'s>) -> Option<[Scoped<'s>; 2]> {
         let TermKind::Builtin(Builtin::And, parts) = &action.term.kind else {
             return None;
         };
@@ -85,7 +103,7 @@ impl<'s> Compiler<'s> {
         };
 
         let guard = action.with(guard);
-        (self.level(guard) < Level::Action && self.is_explored(action.with(rest))).then_some(guard)
+        (self.level(guard) < Level::Action).then(|| [guard, action.with(rest)])
     }
 
     fn traverse(
@@ -93,6 +111,7 @@ impl<'s> Compiler<'s> {
         action: Scoped<'s>,
         known: &mut HashSet<Vec<Token>>,
         is_recording: bool,
+        splits_conjunctions: bool,
     ) -> bool {
         // The traversal keeps no code, so it does not count towards the size of the specification.
         let term_count = self.term_count;
@@ -104,6 +123,7 @@ impl<'s> Compiler<'s> {
                 tokens: Vec::new(),
                 known,
                 is_recording,
+                splits_conjunctions,
             }
             .split(action)
         });
@@ -145,7 +165,9 @@ impl<'s> Splitter<'_, 's> {
                 .iter()
                 .try_for_each(|part| self.split(action.with(part))),
             // Nothing guards the first conjunct of a subaction.
-            TermKind::Builtin(Builtin::And, parts) if self.is_recording || parts.len() == 1 => {
+            TermKind::Builtin(Builtin::And, parts)
+                if self.splits_conjunctions || parts.len() == 1 =>
+            {
                 self.split(action.with(parts.first()?))
             }
             TermKind::Exists(binders, body) => self.split_quantifier(action, binders, body),

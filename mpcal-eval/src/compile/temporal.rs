@@ -152,7 +152,11 @@ impl<'s> Compiler<'s> {
     }
 
     /// Unfolds the calls and constant conditionals at the head of a temporal formula, including recursive calls.
-    fn temporal_head(&mut self, mut t: Scoped<'s>, depth: &mut u32) -> Result<Scoped<'s>, Error> {
+    pub(super) fn temporal_head(
+        &mut self,
+        mut t: Scoped<'s>,
+        depth: &mut u32,
+    ) -> Result<Scoped<'s>, Error> {
         while self.level(t) >= Level::Action {
             *depth += 1;
             if *depth > MAX_DEPTH || self.count_term(t).is_err() {
@@ -505,6 +509,7 @@ impl<'s> Compiler<'s> {
         is_strong: bool,
     ) -> Temporal {
         let enabled = self.enabled(t, action, Some(subscript));
+        let enabled = Code::new(move |m| m.exhausting_freely(|m| enabled.run(m)));
         let enabled = self.memoized(t, enabled);
         let enabled = self.add_predicate(t, enabled, false);
 

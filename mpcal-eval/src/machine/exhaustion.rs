@@ -26,6 +26,8 @@ pub(crate) struct Exhaustion {
     extra_work: u64,
     /// The machine's work at the decision of the outermost running quantifier that has been decided.
     decided_at: Option<u64>,
+    /// `true` while the extra work is neither counted nor limited.
+    is_free: bool,
 }
 
 impl Machine {
@@ -65,14 +67,26 @@ impl Machine {
         }
     }
 
+    /// Runs the `ENABLED` of a fairness condition. Its extra work is like that of the search for the action's steps, but
+    /// would exceed the limit on a machine that only checks liveness.
+    pub(crate) fn exhausting_freely(&mut self, run: impl FnOnce(&mut Self) -> Eval) -> Eval {
+        let extra_work = self.exhaustion.extra_work;
+        let was_free = std::mem::replace(&mut self.exhaustion.is_free, true);
+        let outcome = run(self);
+        self.exhaustion.is_free = was_free;
+        self.exhaustion.extra_work = extra_work;
+        outcome
+    }
+
     fn is_exhaustion_too_costly(&self) -> bool {
         let Exhaustion {
             extra_work,
             decided_at,
+            is_free,
             ..
         } = self.exhaustion;
         let extra = extra_work + decided_at.map_or(0, |start| self.work.saturating_sub(start));
-        extra > EXTRA_ALLOWANCE + EXTRA_FACTOR * self.work.saturating_sub(extra)
+        !is_free && extra > EXTRA_ALLOWANCE + EXTRA_FACTOR * self.work.saturating_sub(extra)
     }
 
     /// Returns `true` if a skipped test for membership in `set` must be [made up](Self::make_up).

@@ -236,11 +236,18 @@ impl Evaluator {
         };
         let layout = self.machine.state.layout.clone();
         let sink = RefCell::new((visit, Vec::new()));
+        let budget = self.program.reduction.get().and_then(Reduction::budget);
         self.machine.state.side = NEXT;
         let emit = |m: &mut Machine| {
             if !m.state.is_complete() {
                 return Err(incomplete(m, "the initial predicate", ""));
             }
+            if budget.is_some_and(|budget| {
+                m.state.values[2 * budget.variable + NEXT] != ValueId::index(0)
+            }) {
+                return Ok(false);
+            }
+
             let (visit, state) = &mut *sink.borrow_mut();
             state.clear();
             for slot in &layout.slots {
@@ -493,6 +500,17 @@ impl Evaluator {
         Ok(self
             .digests
             .of_changes(group, &self.machine, writes.iter().copied()))
+    }
+
+    /// Returns a hash of the current state that the inferred reduction keeps unless it exchanges fairness conditions, or
+    /// `None` if there is no such reduction.
+    #[doc(hidden)]
+    pub fn pinned_digest(&mut self) -> Option<u128> {
+        let reduction = self.program.reduction.get()?;
+        if !std::mem::replace(&mut self.has_digests, true) {
+            self.canonicalizer.load(reduction, &self.machine);
+        }
+        Some(self.canonicalizer.pinned_digest(reduction))
     }
 
     /// Returns the digest of the current state under a reduction that the program does not have. `canonicalizer` must

@@ -47,14 +47,13 @@ impl Program {
         source: ProgramSource<'_>,
         options: ReductionOptions,
     ) -> (Option<Reduction>, Vec<Finding>) {
-        // Fairness tells processes apart, and even a change of a dead variable counts as progress.
-        let planned = match (self.checks.liveness.first(), &self.view) {
-            (Some((name, _)), _) => Err(Error::new(
-                format!("{name} is a liveness property: check it in a configuration of its own"),
-                None,
-            )),
-            (None, Some(_)) => Err(Error::new("the configuration has a VIEW", None)),
-            (None, None) => self.plan_with_trial(source, options),
+        let planned = if self.view.is_some() {
+            Err(Error::new("the configuration has a VIEW", None))
+        } else if options.checks_liveness && self.permutations.len() > 1 {
+            let message = "the configuration has a SYMMETRY and a liveness property";
+            Err(Error::new(message, None))
+        } else {
+            self.plan_with_trial(source, options)
         };
 
         planned.unwrap_or_else(|error| {
@@ -127,7 +126,10 @@ impl Program {
         machine.is_watching = false;
         machine.is_replaying = true;
         let mut compiler = Compiler::new(source.spec, machine);
-        let graph = compiler.graph(source.processes.map(|(processes, _)| processes))?;
+        let graph = compiler.graph(
+            source.processes.map(|(processes, _)| processes),
+            options.checks_liveness.then_some(&self.checks.fairness[..]),
+        )?;
 
         let store = &mut compiler.machine.store;
         let mut evaluator = Evaluator::new(self.clone());
@@ -157,6 +159,7 @@ impl Program {
             samples: &samples,
             has_all_samples: samples.len() < SAMPLE_COUNT,
             orbits: &self.permutations.orbits(),
+            harmless_steps: &|variable| self.harmless_steps(source, variable, budget),
             options,
             findings: Vec::new(),
         };
@@ -196,6 +199,20 @@ impl Program {
     /// Makes the digests of new evaluators respect `reduction`, in place of any declared `SYMMETRY`.
     pub fn reduce(&self, reduction: Reduction) {
         self.reduction.get_or_init(|| reduction);
+    }
+
+    /// Returns `true` if the program has an inferred reduction.
+    #[must_use]
+    pub fn is_reduced(&self) -> bool {
+        self.reduction.get().is_some()
+    }
+
+    /// Returns `true` if the reduction may exchange fairness conditions. See [`Evaluator::pinned_digest`].
+    #[must_use]
+    pub fn permutes_fairness(&self) -> bool {
+        self.reduction
+            .get()
+            .is_some_and(Reduction::permutes_fairness)
     }
 
     /// Returns the quantifier that has refuted the inferred symmetry. The search must then be repeated without symmetry.

@@ -155,13 +155,19 @@ impl Canonicalizer {
         }
 
         self.write(reduction, m, writes.iter().copied());
-        let digest = mix(self.hash_atoms(reduction).wrapping_add(self.fixed));
+        let digest = mix(self.hash_atoms(reduction, 0).wrapping_add(self.fixed));
 
         while let Some((slot, entry)) = self.trail.pop() {
             self.replace(slot, entry);
             self.track_labels(reduction, m, slot);
         }
         digest
+    }
+
+    /// Returns a digest of the loaded state for which no permutation may exchange two fairness conditions.
+    pub(crate) fn pinned_digest(&mut self, reduction: &Reduction) -> u128 {
+        let atoms = self.hash_atoms(reduction, reduction.symmetry.fair_atoms);
+        mix(atoms.wrapping_add(self.fixed))
     }
 
     #[inline(always)]
@@ -258,8 +264,8 @@ impl Canonicalizer {
         }
     }
 
-    /// Returns the canonical hash of the facts that have atoms.
-    fn hash_atoms(&mut self, reduction: &Reduction) -> u128 {
+    /// Returns the canonical hash of the facts that have atoms. The `pinned` atoms keep their names.
+    fn hash_atoms(&mut self, reduction: &Reduction, pinned: u64) -> u128 {
         let Fragments {
             facts, list, edges, ..
         } = &self.fragments;
@@ -273,7 +279,7 @@ impl Canonicalizer {
         }
 
         let mut roles = &self.roles;
-        let frozen = self.frozen_atoms(reduction);
+        let frozen = self.frozen_atoms(reduction) | pinned;
         if frozen != 0 {
             self.named_roles.clone_from(roles);
             members(frozen)

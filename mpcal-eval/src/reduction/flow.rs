@@ -31,6 +31,8 @@ pub(super) struct Usage {
     pub(super) changes: BTreeSet<Option<i64>>,
     /// `true` if an addition to the variable, or to a part of it, is assumed not to overflow.
     pub(super) is_incremented: bool,
+    /// `true` if the variable's old value may decide whether a step changes the state or stutters.
+    pub(super) decides_stuttering: bool,
 }
 
 /// An assignment to the program counter. `None` stands for any process or label.
@@ -57,6 +59,17 @@ struct Path {
     killed: BTreeSet<(usize, Key)>,
     /// The variables that may be assigned, each with `true` if it certainly is.
     assigned: BTreeMap<usize, bool>,
+    /// `true` if the step certainly changes the state.
+    is_moving: bool,
+    /// The variables that a path writes without certainly changing the state.
+    still_writes: BTreeSet<usize>,
+}
+
+impl Path {
+    fn note_write(&mut self, variable: usize) {
+        self.still_writes
+            .extend((!self.is_moving).then_some(variable));
+    }
 }
 
 struct Walker<'g> {
@@ -68,9 +81,12 @@ struct Walker<'g> {
 }
 
 impl Flow {
-    /// Analyses `graph`. Returns `None` if it has too many paths or hidden writes.
+    /// Analyses the choice between the actions `steps`, and the `observers`. Returns `None` if there are too many paths,
+    /// or if `graph` has hidden writes.
     pub(super) fn of(
         graph: &Graph,
+        steps: &[NodeId],
+        observers: &[NodeId],
         store: &Store,
         variable_count: usize,
         control: Option<Control>,
@@ -89,10 +105,15 @@ impl Flow {
             visit_count: 0,
         };
 
-        for mut path in walker.action(graph.next, vec![Path::default()])? {
-            walker.add_edges(&mut path, |_| true);
+        for step in steps {
+            for mut path in walker.action(*step, vec![Path::default()])? {
+                walker.add_edges(&mut path, |_| true);
+                for variable in path.still_writes {
+                    walker.flow.variables[variable].decides_stuttering = true;
+                }
+            }
         }
-        for observer in &graph.observers {
+        for observer in observers {
             walker.read(*observer, &Path::default());
         }
 
@@ -122,6 +143,8 @@ fn merge(paths: impl IntoIterator<Item = Path>) -> Vec<Path> {
         if (&path.guards, &path.jumps) != (&merged.guards, &merged.jumps) {
             return false;
         }
+        merged.is_moving &= path.is_moving;
+        merged.still_writes.append(&mut path.still_writes);
         merged.killed.retain(|entry| path.killed.contains(entry));
         for (variable, is_certain) in &mut merged.assigned {
             *is_certain &= path.assigned.remove(variable) == Some(true);
@@ -284,6 +307,7 @@ impl Walker<'_> {
     fn write_anything(&mut self, variable: usize, path: &mut Path) {
         if !*path.assigned.entry(variable).or_default() {
             self.flow.variables[variable].changes.insert(None);
+            path.note_write(variable);
             path.jumps
                 .extend(self.is_control(variable).then(Jump::default));
         }

@@ -13,6 +13,10 @@ use crate::value::{Store, ValueId};
 /// A term `variable + offset`, where the variable only ever moves in one direction.
 ///
 /// The term never again has a value that it has passed, so the ids that it has issued can be permuted.
+///
+/// The test for an idle state breaks that rule: it raises a shrinking counter, to look for a run with further requests.
+/// It uses only values above some bound, though. A permutation that moves no id which the term has for those values maps
+/// each such run to another, so a state is idle only if all of its permutations are.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Counter {
     pub(super) variable: usize,
@@ -25,6 +29,12 @@ impl Counter {
     /// Returns `true` if the term has passed `id` once its variable has this `value`.
     pub(super) fn has_passed(self, value: i64, id: i64) -> bool {
         (value + self.offset - id) * self.direction > 0
+    }
+
+    /// Returns `true` if the term can have the value `id` after its variable has been raised to `least` or more.
+    pub(super) fn may_reissue(self, least: i64, id: ValueId) -> bool {
+        let is_below = |id: i64| id < least.saturating_add(self.offset);
+        self.direction < 0 && !id.as_small().is_some_and(is_below)
     }
 }
 
@@ -94,6 +104,10 @@ impl Inference {
         for node in nodes {
             pass.location = quoted[node];
             pass.node(node);
+        }
+        for (name, location) in &graph.temporal_names {
+            let sorts = &mut pass.found.sorts;
+            sorts.restrict(*name, Restriction::Temporal, *location);
         }
         pass.found
     }

@@ -1,4 +1,8 @@
 //! The parts of a state that cannot matter, found by live-variable analysis over the [`Flow`].
+//!
+//! Fairness sees more than a read does: `x := 0` is a step if `x` is 1, and stuttering if it is 0. For a liveness check,
+//! a variable therefore has a mask only if each step that writes it certainly changes the state. Equivalent states then
+//! enable the same actions `<<A>>_vars`.
 
 use std::collections::BTreeSet;
 

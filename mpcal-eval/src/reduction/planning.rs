@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::budget::{self, Budget};
 use super::classes::{Classifier, Obstacle};
 use super::flow::Flow;
 use super::fragments::lineage;
@@ -33,6 +34,8 @@ pub(crate) struct Planner<'p> {
     pub(crate) has_all_samples: bool,
     /// The orbits of the declared `SYMMETRY`.
     pub(crate) orbits: &'p [Vec<ValueId>],
+    /// The test of a [budget] on the initial states. It returns the labels of the harmless steps, or `None`.
+    pub(crate) harmless_steps: &'p dyn Fn(usize) -> Option<Vec<u32>>,
     pub(crate) options: ReductionOptions,
     pub(crate) findings: Vec<Finding>,
 }
@@ -47,10 +50,22 @@ impl Planner<'_> {
         let mut masks = vec![None; variable_count];
         let mut directions = vec![None; variable_count];
         let mut fault_flag = None;
-        if let Some(flow) = Flow::of(self.graph, store, variable_count, control) {
+        let mut budget = None;
+        let Graph {
+            next, observers, ..
+        } = self.graph;
+        if let Some(flow) = Flow::of(
+            self.graph,
+            &[*next],
+            observers,
+            store,
+            variable_count,
+            control,
+        ) {
             masks = self.masks(&flow, store, control, &processes);
             directions = self.directions(&flow, &masks);
             fault_flag = self.fault_flag(&flow);
+            budget = self.budget(store);
         }
         let has_dead = masks
             .iter()
@@ -100,6 +115,7 @@ impl Planner<'_> {
                 control,
                 processes,
                 fault_flag,
+                budget,
             })
     }
 
@@ -178,6 +194,7 @@ impl Planner<'_> {
         let mut dead_count = 0;
         for (variable, usage) in flow.variables.iter().enumerate() {
             if usage.changes.is_empty()
+                || self.options.checks_liveness && usage.decides_stuttering
                 || control.is_some_and(|control| control.variable == variable)
             {
                 continue;
@@ -222,8 +239,7 @@ impl Planner<'_> {
     fn directions(&self, flow: &Flow, masks: &[Option<Mask>]) -> Vec<Option<i64>> {
         let direction = |variable: usize| {
             let changes = &flow.variables[variable].changes;
-            let is_counter =
-                changes.len() == 1 && masks[variable].is_none() && !self.options.refills_counters;
+            let is_counter = changes.len() == 1 && masks[variable].is_none();
             changes.first()?.filter(|sign| *sign != 0 && is_counter)
         };
         (0..masks.len()).map(direction).collect()
@@ -238,6 +254,9 @@ impl Planner<'_> {
             .position(|(name, usage)| name.starts_with(FAULT_FLAG) && !usage.is_observed)?;
 
         let name = &names[flag];
+        if self.options.checks_liveness {
+            return None;
+        }
         if self.options.checks_deadlock {
             self.report(
                 FindingKind::Obstacle,
@@ -250,6 +269,22 @@ impl Planner<'_> {
             format!("never setting `{name}`, which matters only for liveness and deadlock"),
         );
         Some(flag)
+    }
+
+    /// Returns a budget whose steps are harmless.
+    fn budget(&mut self, store: &Store) -> Option<Budget> {
+        let variables = budget::candidates(self.graph, store, self.layout.state_count);
+        let budget = variables.into_iter().find_map(|variable| {
+            let labels = (self.harmless_steps)(variable)?;
+            Some(Budget { variable, labels })
+        })?;
+
+        let name = &self.layout.variables[budget.variable];
+        self.report(
+            FindingKind::Faults,
+            format!("starting only with `{name} = 0`, because the steps that it counts change nothing else"),
+        );
+        Some(budget)
     }
 
     /// Returns the number of levels of functions that the facts of a variable must keep apart.
@@ -307,15 +342,23 @@ impl Planner<'_> {
 
         let stored = stored_sorts(&classifier.inference, masks);
         for &sort in stored.keys() {
-            for members in classifier.classes(sort) {
+            for mut members in classifier.classes(sort) {
                 let counters = classifier
                     .counters
                     .get(&sort)
                     .filter(|_| members[0].kind() == Kind::Integer);
+                let counters = counters.cloned().unwrap_or_default();
+                if let Some(least) = self.options.least_refill {
+                    members.retain(|id| {
+                        !counters
+                            .iter()
+                            .any(|counter| counter.may_reissue(least, *id))
+                    });
+                }
                 classes.push(Class {
                     sort,
                     members,
-                    counters: counters.cloned().unwrap_or_default(),
+                    counters,
                 });
             }
         }
@@ -324,6 +367,9 @@ impl Planner<'_> {
         classes.sort_by_key(|class| class.members.len());
         let mut free_count = MAX_ATOMS;
         classes.retain_mut(|class| {
+            if class.members.len() < 2 {
+                return false;
+            }
             class.members.truncate(free_count);
             free_count -= class.members.len();
             class.members.len() > 1

@@ -49,7 +49,7 @@ pub(super) fn signature(builtin: Builtin) -> Option<Signature> {
 
     Some(match builtin {
         And | Or | Not | Implies | Equivalent | Assert | Unchanged | Enabled | Compose
-        | ActionOrStutter | ActionAndChange | Always => &[],
+        | ActionOrStutter | ActionAndChange | Always | Eventually | LeadsTo => &[],
         // A permutation keeps the kind and the sign of each scalar.
         Booleans | Strings | Naturals | Integers => &[],
         If => &[Any, A, A, A],
@@ -70,8 +70,8 @@ pub(super) fn signature(builtin: Builtin) -> Option<Signature> {
         Less | LessOrEqual | Greater | GreaterOrEqual => &[Number, Number, Any],
         Interval => &[Number, Number, Pattern::Set(&Number)],
         Native(id) => return native_signature(library::native(id).name),
-        Negate | Set | Tuple | Product | WeakFairness | StrongFairness | Eventually | LeadsTo
-        | WithCounter(_) | WithDifference(_) | LibraryCall => return None,
+        Negate | Set | Tuple | Product | WeakFairness | StrongFairness | WithCounter(_)
+        | WithDifference(_) | LibraryCall => return None,
     })
 }
 

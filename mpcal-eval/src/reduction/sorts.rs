@@ -41,6 +41,8 @@ pub(super) enum Restriction {
     Order,
     /// A use by an operator without a signature, which extends to all parts.
     Operator,
+    /// A quantifier around a temporal operator, whose instances a liveness check tells apart. It extends to all parts.
+    Temporal,
 }
 
 impl Restriction {
@@ -54,7 +56,7 @@ impl Restriction {
                 (one.as_small() < Some(limit)) != (other.as_small() < Some(limit))
             }
             Self::Key(key) => key == one.0 || key == other.0,
-            Self::Order | Self::Operator => true,
+            Self::Order | Self::Operator | Self::Temporal => true,
         }
     }
 
@@ -67,6 +69,7 @@ impl Restriction {
             Self::Key(_) => "singles some of them out",
             Self::Order => "depends on their order",
             Self::Operator => "may tell them apart",
+            Self::Temporal => "has a temporal formula for each of them",
         }
     }
 }
@@ -218,7 +221,11 @@ impl Sorts {
 
     /// Extends the restrictions on whole values to their parts. No sort may be added or unified afterwards.
     pub(super) fn restrict_parts(&mut self) {
-        for restriction in [Restriction::Order, Restriction::Operator] {
+        for restriction in [
+            Restriction::Order,
+            Restriction::Operator,
+            Restriction::Temporal,
+        ] {
             let location =
                 |(sort, data): (SortId, &Sort)| Some((sort, *data.restrictions.get(&restriction)?));
             let mut pending: Vec<_> = self.data.iter().enumerate().filter_map(location).collect();

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::inference::{Counter, Inference};
+use super::mixtures::with_parts;
 use super::sorts::{Child, SortId};
 use crate::graph::{Binding, Form, Graph};
 use crate::spec::Location;
@@ -49,6 +50,8 @@ impl Typing {
 pub(super) struct Symmetry {
     pub(super) classes: Vec<Class>,
     pub(super) atoms: Vec<Atom>,
+    /// The atoms that may name a fairness condition, such as the ids of processes.
+    pub(super) fair_atoms: u64,
     pub(super) typings: Vec<Typing>,
     /// The sorts whose values can contain atoms.
     pub(super) moved: Vec<SortId>,
@@ -108,6 +111,12 @@ impl Symmetry {
             atoms.extend(members.iter().map(|&value| Atom { value, class }));
         }
 
+        let fair_sorts = with_parts(sorts, graph.fair_names.iter().copied());
+        let mut fair_atoms = 0;
+        for (index, atom) in atoms.iter().enumerate() {
+            fair_atoms |= u64::from(fair_sorts.contains(&classes[atom.class].sort)) << index;
+        }
+
         let mut quantifiers = BTreeSet::new();
         for node in &graph.nodes {
             let is_quantifier =
@@ -132,6 +141,7 @@ impl Symmetry {
             sum: sum.map(|(_, location)| *location),
             classes,
             atoms,
+            fair_atoms,
             typings,
             variables: inference.variables.iter().copied().map(index).collect(),
             quantifiers: quantifiers.into_iter().collect(),

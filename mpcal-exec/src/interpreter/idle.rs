@@ -58,6 +58,12 @@ impl IdleTest {
         Supply::new(program).map(|supply| Self { supply })
     }
 
+    /// Returns a lower bound on the values that the test gives a counter which it has refilled.
+    #[must_use]
+    pub fn least_refill(&self, program: &Program) -> i64 {
+        self.supply.least_refill(program)
+    }
+
     /// Returns `None` if `state`, which has no step, is idle. `program` must be the one that the test was prepared for.
     #[must_use]
     pub fn find_deadlock(&self, program: &Program, state: &State) -> Option<Deadlock> {

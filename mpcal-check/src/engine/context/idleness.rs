@@ -20,6 +20,11 @@ impl Idleness {
         })
     }
 
+    /// Returns a lower bound on the values that the test gives a counter which it has refilled.
+    pub(crate) fn least_refill(&self, program: &Program) -> i64 {
+        self.test.least_refill(program)
+    }
+
     /// Returns `None` if `state`, which has no step, only waits for further requests.
     pub(crate) fn find_deadlock(&self, program: &Program, state: &State) -> Option<Deadlock> {
         if let Some((_, deadlock)) = self.latest.lock().as_ref().filter(|(at, _)| at == state) {

@@ -193,7 +193,7 @@ impl Specification {
     fn add_cut_offs(&self, vacuity: &mut Vacuity) {
         let Some(cut_offs) = self.details.lock().cut_offs.clone() else {
             let why = match &self.context.program {
-                program if program.identifies_states() => {
+                program if program.identifies_states() && !program.is_reduced() => {
                     "the configuration has a SYMMETRY or a VIEW"
                 }
                 program if program.is_stateful() => "the specification uses TLCGet or TLCSet",

@@ -138,11 +138,21 @@ impl SpecificationContext {
         }
     }
 
-    fn tests_idleness(&self) -> bool {
+    /// Returns the model, even if reports do not show its processes.
+    fn model(&self) -> Option<&ModelContext> {
         let viewed = self.view.get().map(|view| &view.model);
-        let model = viewed.or(self.shown_model());
-        model.is_some_and(|model| model.idleness.is_some())
+        viewed.or(self.shown_model())
+    }
+
+    fn tests_idleness(&self) -> bool {
+        self.model().is_some_and(|model| model.idleness.is_some())
             && self.checks_deadlock.load(Ordering::Relaxed)
+    }
+
+    /// Returns the least value that the idle test gives a counter, or `None` if the model has no idle states.
+    pub(super) fn least_refill(&self) -> Option<i64> {
+        let model = self.model()?;
+        Some(model.idleness.as_ref()?.least_refill(&model.program))
     }
 
     /// Returns `true` if the rest of a batch is not worth expanding after the state that `expansion` has last.

@@ -1,6 +1,7 @@
 //! The inferred reductions of a [`Specification`], and the test of its declared `SYMMETRY`.
 //!
-//! `mpcal-eval` does the analysis. A reduction only changes the fingerprints, so every kind of search can use it.
+//! `mpcal-eval` does the analysis. A reduction only changes the fingerprints and the initial states, so every kind of
+//! search can use it.
 
 use mpcal_compiler::diagnostic::{Code, Diagnostic};
 use mpcal_compiler::with_stack;
@@ -118,8 +119,13 @@ impl Specification {
     }
 
     fn find_reduction(&self, mut options: ReductionOptions) -> (Option<Reduction>, Vec<Finding>) {
-        options.refills_counters = options.checks_deadlock && self.may_idle();
-        with_stack(|| self.context.program.find_reduction(self.source(), options))
+        options.checks_liveness = !self.properties.is_empty();
+        with_stack(|| {
+            if options.checks_deadlock {
+                options.least_refill = self.context.least_refill();
+            }
+            self.context.program.find_reduction(self.source(), options)
+        })
     }
 }
 

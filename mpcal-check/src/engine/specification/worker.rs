@@ -399,6 +399,13 @@ fn components(values: Vec<(Arc<str>, mpcal_values::Value)>) -> Vec<Component> {
         .collect()
 }
 
+/// Returns `false` if the successor with the index `at` keeps the level. Under a reduction, the liveness check compares
+/// state vectors to tell stuttering from a step to an equivalent state.
+#[inline(always)]
+fn raises_level(is_reduced: bool, evaluator: &Evaluator, at: usize) -> bool {
+    !is_reduced || !evaluator.changes(at).is_empty()
+}
+
 impl Worker for SpecificationWorker {
     #[inline]
     fn key(&mut self, state: &StateVector) -> Fingerprint {
@@ -423,6 +430,12 @@ impl Worker for SpecificationWorker {
         self.fingerprint
     }
 
+    fn pinned_key(&mut self, state: &StateVector) -> Fingerprint {
+        self.context.load(&mut self.evaluator, state);
+        let digest = self.evaluator.pinned_digest();
+        digest.map_or_else(|| self.key(state), Fingerprint::of_digest)
+    }
+
     fn steps(
         &mut self,
         state: &StateVector,
@@ -444,13 +457,14 @@ impl Worker for SpecificationWorker {
         let batch_len = self.batch.as_ref().map_or(0, |batch| batch.steps.len());
 
         let has_view = self.context.has_view;
+        let is_reduced = self.context.program.is_reduced();
         let status = self.explore(state, |evaluator, _, at, action, mark| {
             // `key` cannot report an error in the view.
             if has_view && mark.is_none() {
                 evaluator.digest(Some(at))?;
             }
 
-            let level = mark.or(level);
+            let level = mark.or(level.filter(|_| raises_level(is_reduced, evaluator, at)));
             next.copy_from_slice(state);
             evaluator
                 .changes(at)
@@ -507,6 +521,7 @@ impl Worker for SpecificationWorker {
             return engine.expand_batch(&self.context, &mut self.evaluator, states, scratch);
         }
 
+        let is_reduced = self.context.program.is_reduced();
         let wants_actions = scratch.wants_actions;
         let mut actions = Vec::new();
 
@@ -548,6 +563,7 @@ impl Worker for SpecificationWorker {
                                 .map(change)
                                 .fold(Fingerprint::default(), Fingerprint::changed)
                         };
+                        let level = level.filter(|_| raises_level(is_reduced, evaluator, at));
                         let changes = match mark.or(level) {
                             None => evaluator.changes(at),
                             Some(level) => {
@@ -727,8 +743,9 @@ impl Worker for SpecificationWorker {
         let branches = branches.zip(self.context.shown_model()).into_iter();
 
         let all = self.context.program.labels().zip(&self.taken).enumerate();
-        let shown = all
-            .filter(|(at, (_, count))| **count > 0 || self.context.program.is_innermost_label(*at));
+        let program = &self.context.program;
+        let is_expected = |label| program.is_innermost_label(label) && !program.skips_label(label);
+        let shown = all.filter(|(at, (_, count))| **count > 0 || is_expected(*at));
         shown
             .map(|(_, ((name, _), count))| (String::new(), name.to_owned(), *count))
             .chain(branches.flat_map(|(branches, model)| branches.coverage(model)))

@@ -32,6 +32,9 @@ impl<'s> Inliner<'_, 's> {
                 [id] => self.literal(id),
                 _ => self.leaf(Form::Name, Location::default()),
             };
+            if self.checks_liveness && ids.len() > 1 {
+                self.graph.fair_names.push(process);
+            }
             let scope = self.bind(processes.self_name, process, Scope::default());
 
             let mut steps = Vec::new();

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::{Jump, Path, Walker};
 use crate::graph::{Binding, Form, NodeId, Part};
-use crate::reduction::reads::{Key, Read, Skeleton, first_key};
+use crate::reduction::reads::{Guard, Key, Read, Skeleton, first_key};
 use crate::spec::Builtin;
 
 /// The largest increment that counts as total. No search is deep enough for such steps to overflow a small integer.
@@ -45,9 +45,45 @@ impl Walker<'_> {
         self.locate(&target.part, path);
 
         let killed = self.update(&target, value, path);
+        if !target.is_pristine {
+            // This assignment may undo the change of an earlier one.
+            path.is_moving = false;
+            path.still_writes.extend(path.assigned.keys());
+        } else if self.is_change(&target, value, &killed, path) {
+            path.is_moving = true;
+            path.still_writes.clear();
+        } else if !self.is_current(&target, value) {
+            path.note_write(variable);
+        }
+
         path.killed
             .extend(killed.into_iter().map(|key| (variable, key)));
         path.assigned.insert(variable, true);
+    }
+
+    /// Returns `true` if `value`, which overwrites the entries `killed`, certainly differs from the old value of `target`.
+    fn is_change(
+        &self,
+        target: &Target,
+        value: NodeId,
+        killed: &BTreeSet<Key>,
+        path: &Path,
+    ) -> bool {
+        let graph = self.graph;
+        if self.is_control(target.part.variable) {
+            let leaves = |guard: &Guard| {
+                let is_elsewhere = |label| !guard.labels.contains(&label);
+                let mut targets = path.jumps.iter().map(|jump| jump.target);
+                killed.contains(&guard.key) && targets.all(|label| label.is_some_and(is_elsewhere))
+            };
+            return path.guards.iter().any(leaves);
+        }
+
+        let grown = match graph.increment(value) {
+            Some((old, step)) => (step != 0).then_some(old),
+            None => (graph.native_name(value) == Some("Append")).then(|| graph[value].operands[0]),
+        };
+        grown.is_some_and(|old| self.is_current(target, old))
     }
 
     /// Records the reads that decide whether `term` fails.

@@ -9,7 +9,7 @@ use std::ops::ControlFlow;
 use std::sync::{Arc, OnceLock};
 
 use mpcal_compiler::base::source::Span;
-use mpcal_compiler::ir::normal::Step;
+use mpcal_compiler::ir::normal::{MappingBody, Step};
 use mpcal_compiler::ir::requests::RequestSets;
 use mpcal_compiler::ir::resolved::{Argument, Expr, MappingMacroId, VariableId};
 use mpcal_values::Value;
@@ -177,6 +177,47 @@ impl Supply {
             weight: attempt.turns.len(),
             result: Arc::new((attempt.turns, attempt.fault)),
         }
+    }
+
+    /// Returns a lower bound on the values of a counter after it has been [replenished](Self::replenished).
+    pub(super) fn least_refill(&self, program: &Program) -> i64 {
+        let repeats_samples = self.sources.values().any(|uses| uses.selects);
+        if repeats_samples || self.has_other_writer(program) {
+            return i64::MIN;
+        }
+        self.budget(program).saturating_add(1)
+    }
+
+    /// Returns `true` if anything but a `Requests` may change a counter, and so bring it back to a used number.
+    fn has_other_writer(&self, Program { model, normal, .. }: &Program) -> bool {
+        let is_counter =
+            |variable: &VariableId| self.sources.keys().any(|(counter, _)| counter == variable);
+
+        let mut has_writer = false;
+        for process in &model.processes {
+            for (argument, mapping) in process.arguments.iter().zip(&process.mappings) {
+                if let Argument::Ref(global, ..) = argument {
+                    let is_source = mapping
+                        .is_some_and(|mapping| self.sources.contains_key(&(*global, mapping)));
+                    has_writer |= is_counter(global) && !is_source;
+                }
+            }
+        }
+
+        for step in normal.mapping_macros.iter().flat_map(MappingBody::steps) {
+            step.each(&mut |step| {
+                if let Step::Write {
+                    parameter: target, ..
+                }
+                | Step::Assign {
+                    variable: target, ..
+                } = step
+                {
+                    has_writer |= is_counter(target);
+                }
+            });
+        }
+        has_writer
     }
 
     fn budget(&self, program: &Program) -> i64 {

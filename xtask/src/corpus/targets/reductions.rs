@@ -33,7 +33,7 @@ const MODELS: [(&str, &[(&str, u32)]); 18] = [
     ("simplex/simplex", &[("NumSlots", 4)]),
 ];
 
-/// Copies a model with these constants. Its `PROPERTY` is left out, because liveness rules out every reduction.
+/// Copies a model with these constants. Its `PROPERTY` is left out, because liveness limits the reductions.
 fn enlarge(session: &Session<'_>, name: &str, constants: &[(&str, u32)]) -> Result<Model> {
     let (directory, module) = name.split_once('/').context("a model has a directory")?;
     let model = Model {
