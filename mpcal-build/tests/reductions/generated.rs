@@ -1,4 +1,5 @@
-//! The differential test of `--reduce` on [random models](super::models).
+//! The differential tests of `--reduce` on random models, [without](super::models) and [with](super::fair_models)
+//! liveness.
 //!
 //! `SEED`, `REDUCTION_MODELS` and `REDUCTION_SECONDS` set the first seed, the number of models and the time limit.
 
@@ -8,6 +9,7 @@ use std::fs;
 
 use mpcal_test_support::{Campaign, env_number};
 
+use super::fair_models::FairModel;
 use super::models::{Form, Model};
 use super::report::{Checked, Report};
 use crate::project::Project;
@@ -101,14 +103,33 @@ fn check(model: &mut Model, plants_violation: bool, campaign: &mut Campaign) -> 
     Ok(())
 }
 
-#[test]
-fn a_generated_model_keeps_its_verdict_and_its_traces() {
-    let mut campaign = Campaign::new(
+fn campaign() -> Campaign {
+    Campaign::new(
         env_number("SEED").unwrap_or(1),
         env_number("REDUCTION_MODELS").unwrap_or(SAMPLE_SIZE),
         env_number("REDUCTION_SECONDS").unwrap_or(u64::MAX),
-    );
+    )
+}
 
+/// Asserts that all searches have agreed, and that each outcome has at least its share of the models.
+#[track_caller]
+fn expect_agreement(campaign: &Campaign, percentages: &[(&str, u64)]) {
+    println!("{campaign}");
+    assert_eq!(campaign.count("disagreed"), 0);
+
+    // A flag without any effect would agree too.
+    let total = campaign.count("passed") + campaign.count("violated");
+    for (outcome, percent) in percentages {
+        assert!(
+            total < SAMPLE_SIZE || campaign.count(outcome) >= total * percent / 100,
+            "too few models are {outcome}"
+        );
+    }
+}
+
+#[test]
+fn a_generated_model_keeps_its_verdict_and_its_traces() {
+    let mut campaign = campaign();
     for seed in campaign.seeds() {
         let mut model = Model::random(seed);
         let plants_violation = seed.is_multiple_of(3) || model.form == Form::Mpcal;
@@ -127,22 +148,82 @@ fn a_generated_model_keeps_its_verdict_and_its_traces() {
             println!("at seed {seed}, {campaign}");
         }
     }
-    println!("{campaign}");
-    assert_eq!(campaign.count("disagreed"), 0);
+    expect_agreement(
+        &campaign,
+        &[
+            ("passed", 20),
+            ("reduced", 50),
+            ("reduced and violated", 15),
+            ("reduced by symmetry", 30),
+            ("reduced by history", 15),
+            ("reduced by dead", 2),
+        ],
+    );
+}
 
-    // A flag without any effect would agree too.
-    let total = campaign.count("passed") + campaign.count("violated");
-    for (outcome, percent) in [
-        ("passed", 20),
-        ("reduced", 50),
-        ("reduced and violated", 15),
-        ("reduced by symmetry", 30),
-        ("reduced by history", 15),
-        ("reduced by dead", 2),
-    ] {
-        assert!(
-            total < SAMPLE_SIZE || campaign.count(outcome) >= total * percent / 100,
-            "too few models are {outcome}"
-        );
+/// Returns `model` with the first of its properties that has the wanted verdict, or else the last, and the full search.
+fn choose_property(model: &FairModel, wants_violation: bool) -> (Project, Report) {
+    let mut properties = model.properties.iter();
+    loop {
+        let project = model.project(properties.next().unwrap());
+        let full = Report::of(&project, &model.flags);
+        let is_deadlock = full.error().is_some() && !full.has_lasso();
+        if full.has_lasso() == wants_violation || is_deadlock || properties.len() == 0 {
+            return (project, full);
+        }
     }
+}
+
+/// Checks that `--reduce` keeps the verdict of the `full` search, and that its counterexample is one.
+fn check_liveness(
+    model: &FairModel,
+    project: &Project,
+    full: &Report,
+    campaign: &mut Campaign,
+) -> Checked {
+    if full.json.is_null() {
+        return Err(format!("the model is invalid:\n{}", full.output));
+    }
+    let reduced = Report::of(project, &format!("--reduce {}", model.flags));
+    reduced.check_against(full)?;
+    if !model.is_mpcal {
+        reduced.check_lasso(project)?;
+    }
+
+    campaign.record(full.error().map_or("passed", |_| "violated"));
+    if reduced.state_count() < full.state_count() {
+        campaign.record(match full.error() {
+            None => "reduced and passed",
+            Some(_) if reduced.json["back_to"].is_u64() => "reduced, with a cycle",
+            Some(_) if reduced.has_lasso() => "reduced, with stuttering",
+            Some(_) => "reduced, with a deadlock",
+        });
+        for kind in reduced.kinds() {
+            campaign.record(format!("reduced by {kind}"));
+        }
+    }
+    Ok(())
+}
+
+#[test]
+fn a_generated_model_keeps_its_verdict_on_liveness() {
+    let mut campaign = campaign();
+    for seed in campaign.seeds() {
+        let model = FairModel::random(seed);
+        let (project, full) = choose_property(&model, seed % 2 == 1);
+        if let Err(error) = check_liveness(&model, &project, &full, &mut campaign) {
+            let text = fs::read_to_string(project.path("M.tla")).unwrap();
+            println!("seed {seed}: {}\n{text}\n{error}", model.flags);
+            campaign.record("disagreed");
+        }
+    }
+    expect_agreement(
+        &campaign,
+        &[
+            ("violated", 30),
+            ("reduced and passed", 20),
+            ("reduced, with a cycle", 10),
+            ("reduced by symmetry", 50),
+        ],
+    );
 }

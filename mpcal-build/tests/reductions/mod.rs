@@ -2,6 +2,7 @@
 
 mod analyses;
 mod counts;
+mod fair_models;
 mod faults;
 mod fixtures;
 mod generated;

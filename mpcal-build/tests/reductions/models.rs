@@ -171,7 +171,7 @@ fn random_steps(generator: &mut Generator<'_>, form: Form, is_flawed: bool) -> V
 }
 
 /// Returns the variable that `assignment` changes, and its whole new value.
-fn new_value(assignment: &str) -> (&str, String) {
+pub(super) fn new_value(assignment: &str) -> (&str, String) {
     let (place, value) = assignment.split_once(" := ").unwrap();
     match place.split_at(place.find('[').unwrap_or(place.len())) {
         (name, "") => (name, format!("({value})")),
