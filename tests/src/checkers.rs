@@ -5,7 +5,7 @@
 use std::fs;
 use std::path::Path;
 
-use mpcal_test_support::{CommandExt, without_properties};
+use mpcal_test_support::CommandExt;
 use serde_json::Value;
 
 use crate::states::States;
@@ -161,31 +161,23 @@ fn difference_in_number(report: &Value, expected: &States) -> Option<String> {
     (*distinct != count).then(|| format!("`verify` finds {distinct} states, but TLC finds {count}"))
 }
 
-/// Asserts that `--reduce` keeps the verdict and the counterexample of a model in the scratch `directory`.
-///
-/// If liveness turns the reductions off, the model is compared without its properties.
+/// Asserts that `--reduce` keeps the verdict of a model in `directory`, and its counterexample if that is finite.
 pub fn assert_reduce_agrees(directory: &Path, module: &str, config: &str) {
     let search = |flags: &str| {
-        let arguments =
-            format!("verify --threads 1 --allow-deadlock --message-format json {flags} {module}");
+        let arguments = format!(
+            "verify --threads 1 --allow-deadlock --message-format json --config {config} {flags} {module}"
+        );
         let output = mpcal_build(&arguments).run_in(directory);
         serde_json::from_slice::<Value>(&output.stdout).expect("the output is JSON")
     };
 
-    let mut text =
-        fs::read_to_string(directory.join(config)).expect("the configuration can be read");
-    let probe = search(&format!("--reduce --max-states 1 --config {config}"));
-    if probe["reductions"]
-        .to_string()
-        .contains("liveness property")
-    {
-        text = without_properties(&text);
-    }
-    fs::write(directory.join("reduced.cfg"), text).expect("a file can be written");
+    let full = search("");
+    let reduced = search("--reduce");
+    assert_eq!(reduced["error"], full["error"], "{module}");
 
-    let full = search("--config reduced.cfg");
-    let reduced = search("--config reduced.cfg --reduce");
-    for field in ["error", "behaviour"] {
-        assert_eq!(reduced[field], full[field], "{module}");
+    // The report does not tell a behaviour that stutters from the violation of an action property.
+    let error = full["error"].as_str().unwrap_or_default();
+    if !error.starts_with("property ") {
+        assert_eq!(reduced["behaviour"], full["behaviour"], "{module}");
     }
 }
