@@ -135,6 +135,28 @@ process (passer = 0) == instance Passer(ref owner);
 }
 
 #[test]
+fn each_kind_of_search_follows_the_processes() {
+    let mut searches = vec!["--threads 3", "--threads 2 --memory 1kB"];
+    if cfg!(feature = "distributed") {
+        searches.push("--processes 2");
+    }
+
+    for (fairness, code) in [("WF", 1), ("SF", 0)] {
+        let fairness = format!(r"\A p \in P : {fairness}_vars(Finish(p))");
+        let project = model("owner, done", TOKEN, &fairness, "<>done");
+        let stopped = Report::of(&project, "--reduce --checkpoint saved --max-states 1");
+        assert!(stopped.is_cut_short(), "{}", stopped.output);
+
+        for flags in searches.iter().chain(&["--checkpoint saved --resume"]) {
+            let reduced = Report::of(&project, &format!("--reduce {flags}"));
+            assert_eq!(reduced.code, Some(code), "{flags}: {}", reduced.output);
+            assert_eq!(reduced.state_count(), 2, "{flags}");
+            reduced.check_lasso(&project).unwrap();
+        }
+    }
+}
+
+#[test]
 fn fairness_for_one_process_singles_it_out() {
     let steps = TOKEN.replace(r"Pass \/", "");
     expect_lasso(&model(

@@ -12,8 +12,8 @@
 //! The checker first finds the fair cycles, once for all properties. For each conjunct of a property, it then looks
 //! among them for cycles on which a violation could end. Only if there are some does it search for a path to one.
 //!
-//! The graph of a reduced search is a quotient. [`lifting`] restores the cycles on which fairness tells symmetric
-//! processes apart, and [`replay`] turns a counterexample into a real behaviour.
+//! The graph of a reduced search is a quotient. The module `lifting` restores the cycles on which fairness tells
+//! symmetric processes apart, and `replay` turns a counterexample into a real behaviour.
 
 mod behaviours;
 mod components;
