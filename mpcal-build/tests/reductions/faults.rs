@@ -73,6 +73,40 @@ fn a_crash_is_kept_unless_each_smaller_budget_is_initial() {
     }
 }
 
+/// An action that fails on a step that keeps `x`.
+const PARTIAL: &str = r"1 \div (x' - x) = 1";
+
+#[test]
+fn a_crash_is_kept_if_an_action_may_fail_on_it() {
+    let property = format!("[][{PARTIAL}]_x");
+    expect_code(&crashing(INITIAL, HARMLESS, "PROPERTY", &property), 1);
+    expect_code(
+        &crashing(INITIAL, HARMLESS, "ACTION_CONSTRAINT", PARTIAL),
+        1,
+    );
+}
+
+#[test]
+fn a_crash_is_kept_if_fairness_can_see_it() {
+    let model = |fairness: &str| {
+        let body = format!(
+            r"VARIABLES budget, x
+vars == <<budget, x>>
+Work == x = 0 /\ x' = 1 /\ UNCHANGED budget
+Crash == budget # 0 /\ budget' = budget - 1 /\ UNCHANGED x
+Spec == budget \in 0..1 /\ x = 0 /\ [][Work \/ Crash]_vars /\ {fairness}
+Live == <>(x = 1)"
+        );
+        project(&body, "PROPERTY Live")
+    };
+
+    let (full, reduced) = compare(&model("WF_vars(Work)"), "--allow-deadlock");
+    assert_eq!((full.error(), reduced.state_count()), (None, 2));
+    expect_code(&model(r"[]<>(budget = 1 \/ x = 1)"), 1);
+    expect_code(&model(r"<><<x = 0>>_budget"), 1);
+    expect_code(&model(&format!(r"WF_vars(Work) /\ <>[][{PARTIAL}]_x")), 1);
+}
+
 /// Returns a server that stores and completes requests with these `choices`. `others` are further processes.
 fn server(choices: &str, guard: &str, others: &str) -> Project {
     let body = format!(

@@ -1,4 +1,4 @@
-//! The conditions on the initial states under which the search may leave out the steps that a budget counts.
+//! The conditions on the initial states and the checks under which the search may leave out the steps that a budget counts.
 //! `reduction/budget.rs` has the argument.
 
 use std::sync::Arc;
@@ -23,9 +23,8 @@ impl Program {
         budget: usize,
         initial_work: u64,
     ) -> Option<Vec<u32>> {
-        // `_POSSIBLE` may ask for a step that changes nothing else.
         let layout = &self.prototype.state.layout;
-        if !self.checks.possibilities.is_empty() || layout.nodes[budget].child_count > 0 {
+        if self.evaluates_each_step() || layout.nodes[budget].child_count > 0 {
             return None;
         }
         let component = layout.components[budget] as usize;
@@ -69,6 +68,17 @@ impl Program {
         labels.sort_unstable();
         labels.dedup();
         (!labels.is_empty()).then_some(labels)
+    }
+
+    /// Returns `true` if the search may evaluate an action on every step, even on one that keeps the action's variables.
+    fn evaluates_each_step(&self) -> bool {
+        let checks = &self.checks;
+        let lists = [
+            &checks.steps,
+            &checks.action_constraints,
+            &checks.possibilities,
+        ];
+        lists.iter().any(|list| !list.is_empty()) || !checks.fairness_actions.is_empty()
     }
 
     /// Returns `true` if the reduction leaves out steps with this index in [`labels`](Self::labels).

@@ -7,6 +7,7 @@
 //! 2. No other step changes a variable that a counted step reads or writes.
 //! 3. A counted step from an initial state changes only `b`, and leads to another initial state.
 //! 4. Setting `b` to 0 in an initial state yields an initial state.
+//! 5. The search evaluates no action on each step. Such an action could fail on a counted step alone.
 //!
 //! By 2 and 3, a counted step changes only `b` in every reachable state, and a behaviour has finitely many. Leave them
 //! out of a behaviour, and set `b` to 0. By 1 and 4, the result is a behaviour too, and the observers see the same, apart
