@@ -3,7 +3,10 @@
 //! Every call is inlined and every constant term is evaluated, so an analysis needs no scopes. Actions and critical
 //! sections share one set of forms. Nodes may be shared, but each use of a constant or a variable has its own node.
 
+use std::collections::BTreeSet;
 use std::ops::Index;
+
+use foldhash::HashSet;
 
 use crate::library;
 use crate::spec::{Builtin, Location};
@@ -21,7 +24,7 @@ pub(crate) struct Graph {
     pub(crate) observers: Vec<NodeId>,
     /// The patterns for each of whose values a liveness check has separate predicates, each with its quantifier.
     pub(crate) temporal_names: Vec<(NodeId, Location)>,
-    /// The same for the fairness conditions, if they only constrain the cycle in which a behaviour ends.
+    /// The patterns of the quantifiers around fairness conditions, if those constrain only the final cycle of a behaviour.
     pub(crate) fair_names: Vec<NodeId>,
     /// `true` if `\cdot` or a recursion may assign variables in a way that the nodes do not show.
     pub(crate) has_hidden_writes: bool,
@@ -177,6 +180,42 @@ impl Graph {
             }
         }
         is_tested
+    }
+
+    /// Returns the variables of a subscript, or `None` if it has any other part.
+    pub(crate) fn listed_variables(&self, subscript: NodeId) -> Option<BTreeSet<usize>> {
+        let mut variables = BTreeSet::new();
+        let mut pending = vec![subscript];
+        while let Some(node) = pending.pop() {
+            match self.view(node) {
+                (Form::Record(_), items) => pending.extend(items),
+                (Form::Variable(variable), _) => variables.extend([*variable]),
+                _ => return None,
+            }
+        }
+        Some(variables)
+    }
+
+    /// Calls `visit` once for each node of `term`, and goes on to its operands if the result is `true`. This skips the
+    /// subscripts and the operands of `UNCHANGED` that only list variables.
+    pub(crate) fn walk_without_frames(&self, term: NodeId, mut visit: impl FnMut(NodeId) -> bool) {
+        use Builtin::{ActionAndChange, ActionOrStutter, Unchanged};
+
+        let mut seen = HashSet::default();
+        let mut pending = vec![term];
+        while let Some(node) = pending.pop() {
+            match self.view(node) {
+                _ if !seen.insert(node) => {}
+                (
+                    Form::Builtin(Unchanged | ActionAndChange | ActionOrStutter),
+                    [action @ .., frame],
+                ) if self.listed_variables(*frame).is_some() => {
+                    pending.extend(action);
+                }
+                (_, operands) if visit(node) => pending.extend(operands),
+                _ => {}
+            }
+        }
     }
 
     pub(crate) fn part(&self, mut id: NodeId) -> Option<Part> {

@@ -109,12 +109,18 @@ Live == <>(x = 1)"
 
 /// Returns a server that stores and completes requests with these `choices`. `others` are further processes.
 fn server(choices: &str, guard: &str, others: &str) -> Project {
+    commented_server(choices, guard, others, "")
+}
+
+/// Returns a [`server`] with a `comment` before its choice.
+fn commented_server(choices: &str, guard: &str, others: &str, comment: &str) -> Project {
     let body = format!(
         r"(* --mpcal M {{
 import Requests;
 \* @durable
 archetype Server(ref requests) variables open = {{}}; closed = {{}}; {{
   serve: while (TRUE) {{
+    \* {comment}
     either {{ await {guard}; with (request = requests) {{ open := open \cup {{request}} }} }}
     or {{ with (request \in open) {{ open := open \ {{request}}; closed := closed \cup {{request}} }} }}
   }}
@@ -156,6 +162,28 @@ fn request_ids_are_permuted_while_deadlocks_are_checked() {
         let (_, reduced) = compare(&server(COUNTED, full, ""), flags);
         assert!(permutes_ids(&reduced) && reduced.error().is_some());
     }
+}
+
+#[test]
+fn request_ids_are_permuted_under_fair_branches() {
+    let project = commented_server(COUNTED, "TRUE", "", "@fair: branches;");
+    let (_, reduced) = compare(&project, "--crashes 0");
+    assert_eq!((reduced.error(), reduced.state_count()), (None, 10));
+}
+
+#[test]
+fn a_variable_is_no_counter_if_enabled_can_set_it_back() {
+    let model = |update| {
+        let body = format!(
+            r"VARIABLES next, id
+Spec == next = 3 /\ id = 0 /\ [][next > 0 /\ next' = next - 1 /\ id' \in {{id, next}}]_<<next, id>>
+Claim == ENABLED ({update} /\ id' = id /\ id \in Nat)"
+        );
+        compare(&project(&body, "INVARIANT Claim"), "--allow-deadlock").1
+    };
+    assert!(permutes_ids(&model("next' = next - 1")));
+    assert!(!permutes_ids(&model("next' = next + 1")));
+    assert!(!permutes_ids(&model("next' = id")));
 }
 
 #[test]

@@ -116,24 +116,52 @@ impl Flow {
         for observer in observers {
             walker.read(*observer, &Path::default());
         }
-
-        // `ENABLED` can give a variable a value that no step gives it, so that variable is no counter.
-        for node in graph
-            .nodes
-            .iter()
-            .filter(|node| node.form == Form::Builtin(Builtin::Enabled))
-        {
-            for read in walker
-                .read_sets
-                .of(node.operands[0])
-                .iter()
-                .filter(|read| read.is_primed)
-            {
-                walker.flow.variables[read.variable].changes.insert(None);
-            }
-        }
         Some(walker.flow)
     }
+
+    /// Adds the changes inside each `ENABLED`. It can give a variable a value that no step gives it, and that variable is
+    /// then no counter.
+    pub(super) fn add_enabled_changes(&mut self, graph: &Graph, store: &Store) {
+        use Builtin::{ActionAndChange, ActionOrStutter, Enabled, Prime, Unchanged};
+
+        let mut read_sets = ReadSets::new(graph, store, None);
+        let mut visit = |node: NodeId| {
+            if let Some((variable, step)) = addition(graph, node) {
+                let sign = (step != 0).then_some(Some(step.signum()));
+                self.variables[variable].changes.extend(sign);
+                return false;
+            }
+
+            let has_prime = matches!(
+                graph[node].form,
+                Form::Builtin(Prime | Unchanged | ActionOrStutter | ActionAndChange)
+            );
+            if has_prime {
+                for read in read_sets.of(node).iter().filter(|read| read.is_primed) {
+                    self.variables[read.variable].changes.insert(None);
+                }
+            }
+            !has_prime
+        };
+
+        for node in &graph.nodes {
+            if node.form == Form::Builtin(Enabled) {
+                graph.walk_without_frames(node.operands[0], &mut visit);
+            }
+        }
+    }
+}
+
+/// Splits `x' = x + number` or `x' = x` into the variable and the number.
+fn addition(graph: &Graph, node: NodeId) -> Option<(usize, i64)> {
+    let (Form::Builtin(Builtin::Equal), &[left, right]) = graph.view(node) else {
+        return None;
+    };
+    let target = graph
+        .part(left)
+        .filter(|part| part.is_primed && part.keys.is_empty())?;
+    let (old, step) = graph.increment(right).unwrap_or((right, 0));
+    (graph[old].form == Form::Variable(target.variable)).then_some((target.variable, step))
 }
 
 fn merge(paths: impl IntoIterator<Item = Path>) -> Vec<Path> {

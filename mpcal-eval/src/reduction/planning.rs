@@ -54,7 +54,7 @@ impl Planner<'_> {
         let Graph {
             next, observers, ..
         } = self.graph;
-        if let Some(flow) = Flow::of(
+        if let Some(mut flow) = Flow::of(
             self.graph,
             &[*next],
             observers,
@@ -62,6 +62,7 @@ impl Planner<'_> {
             variable_count,
             control,
         ) {
+            flow.add_enabled_changes(self.graph, store);
             masks = self.masks(&flow, store, control, &processes);
             directions = self.directions(&flow, &masks);
             fault_flag = self.fault_flag(&flow);

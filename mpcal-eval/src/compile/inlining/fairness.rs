@@ -5,12 +5,10 @@
 //! guards are observers: the [reductions](crate::reduction) already preserve the steps of each alternative. Any other
 //! conjunct observes every variable that it mentions.
 
-use std::collections::BTreeSet;
-
 use super::{Inliner, Outcome};
 use crate::compile::analysis::Level;
 use crate::compile::{Obligation, Scoped, Temporal};
-use crate::graph::{Form, NodeId};
+use crate::graph::Form;
 use crate::machine::Error;
 use crate::spec::{Behaviour, Builtin, Term, TermKind};
 
@@ -88,28 +86,18 @@ impl<'s> Inliner<'_, 's> {
         };
 
         let subscript = self.term(t.with(subscript))?;
-        let has_all = self.listed_variables(subscript).is_some_and(|variables| {
-            (0..self.compiler.spec.variables.len()).all(|variable| variables.contains(&variable))
-        });
+        let has_all = self
+            .graph
+            .listed_variables(subscript)
+            .is_some_and(|variables| {
+                (0..self.compiler.spec.variables.len())
+                    .all(|variable| variables.contains(&variable))
+            });
 
         let action = t.with(action);
         let unguarded = self.compiler.split_guard(action);
         let action = unguarded.map_or(action, |[_, rest]| rest);
         Ok(has_all && self.compiler.implies_relation(action))
-    }
-
-    /// Returns the variables of a subscript, or `None` if it has any other part.
-    fn listed_variables(&self, subscript: NodeId) -> Option<BTreeSet<usize>> {
-        let mut variables = BTreeSet::new();
-        let mut pending = vec![subscript];
-        while let Some(node) = pending.pop() {
-            match self.graph.view(node) {
-                (Form::Record(_), items) => pending.extend(items),
-                (Form::Variable(variable), _) => variables.extend([*variable]),
-                _ => return None,
-            }
-        }
-        Some(variables)
     }
 
     /// Inlines `t`, which is `WF` or `SF` with these `operands`, as a formula that has the same predicates.
