@@ -228,8 +228,9 @@ fn checks<'s>(
             .map(|t| compiler.temporal(t, 0))
             .collect::<Result<_, _>>()?;
 
-        let FairnessChecks { guards, actions } =
-            compiler.fairness_checks.take().unwrap_or_default();
+        let FairnessChecks {
+            guards, actions, ..
+        } = compiler.fairness_checks.take().unwrap_or_default();
         checks.fairness_guards = guards;
         checks.fairness_actions = actions;
     }

@@ -105,6 +105,33 @@ fn a_branch_that_is_enabled_at_every_visit_is_taken() {
 }
 
 #[test]
+fn an_error_in_a_recurring_action_is_reported() {
+    let verify = |action: &str| {
+        let project = project("a: while (TRUE) { n := 1 - n; done := TRUE; };");
+        let model = fs::read_to_string(project.path("m.tla")).unwrap();
+        let fair = format!("Fair == Spec /\\ []<><<{action}>>_vars\n====");
+        fs::write(project.path("m.tla"), model.replace("====", &fair)).unwrap();
+        fs::write(
+            project.path("m.cfg"),
+            "SPECIFICATION Fair PROPERTY Finishes",
+        )
+        .unwrap();
+        project.run("verify m.tla")
+    };
+
+    // Only the first step starts in a state with `~done`, and that step is on no cycle.
+    let (code, output) = verify(r"n' = 1 - n /\ <<TRUE>>[IF done THEN 1 ELSE 2]");
+    assert!(
+        code == Some(1) && output.contains("a temporal formula"),
+        "{output}"
+    );
+
+    // The enumeration of this action fails, but no real step does.
+    let (code, output) = verify(r"n' \in 0..2 /\ <<TRUE, TRUE>>[n' + 1]");
+    assert!(code == Some(0) && output.contains(PASSED), "{output}");
+}
+
+#[test]
 fn only_a_liveness_property_leaves_the_fast_path() {
     let project = project(&looping("{ n := 1 - n; } or { done := TRUE; }"));
     let definitions = r"

@@ -235,10 +235,12 @@ impl<'s> Compiler<'s> {
     }
 
     /// Compiles a state predicate that enumerates `<<action>>_subscript`, and is true only if that meets no error. A test
-    /// of the action on any one step evaluates a part of the same terms.
-    pub(super) fn is_total(&mut self, action: Scoped<'s>, subscript: Scoped<'s>) -> Code {
+    /// of the action on any one step evaluates a part of the same terms. A subscript that cannot fail may be `None`.
+    pub(super) fn is_total(&mut self, action: Scoped<'s>, subscript: Option<Scoped<'s>>) -> Code {
         let code = self.action(action, Mode::new(Goal::Enabled));
-        let changed = self.changed(subscript);
+        let changed = subscript.map_or(Code::Constant(ValueId::TRUE), |subscript| {
+            self.changed(subscript)
+        });
 
         Code::new(move |m| {
             let count = Cell::new(0);

@@ -3,6 +3,8 @@
 //! Definitions are unfolded, and quantifiers over constant sets are expanded. Each maximal part without a temporal
 //! operator becomes one [`Predicate`].
 
+use std::collections::BTreeMap;
+
 use super::analysis::Level;
 use super::scope::{Binding, Scope};
 use super::{Compiler, Scoped};
@@ -92,6 +94,8 @@ pub(crate) struct FairnessChecks {
     pub(crate) guards: Vec<usize>,
     /// The actions to evaluate on every step, each after a state predicate that is true where that is unnecessary.
     pub(crate) actions: Vec<(Option<usize>, usize)>,
+    /// The state predicate that makes the evaluation of an action unnecessary, by the index of that action.
+    totalities: BTreeMap<usize, usize>,
 }
 
 /// One conjunct of a specification or a property.
@@ -354,7 +358,9 @@ impl<'s> Compiler<'s> {
             let taken = self.in_new_epoch(false, |compiler| {
                 compiler.fair_step(t.with(&parts[0]), t.with(&parts[1]), is_explored)
             });
-            return Ok(Temporal::Predicate(self.add_predicate(t, taken, true)));
+            let taken = self.add_predicate(t, taken, true);
+            self.note_totality(t, taken, [t.with(&parts[0]), t.with(&parts[1])]);
+            return Ok(Temporal::Predicate(taken));
         }
         if self.level(t) < Level::Temporal {
             return Ok(self.constant_truth(t).map_or_else(
@@ -481,15 +487,34 @@ impl<'s> Compiler<'s> {
             return;
         };
         if self.predicates[predicate].is_step {
+            let unless = unless.or_else(|| checks.totalities.get(&predicate).copied());
             checks.actions.push((unless, predicate));
         } else {
             checks.guards.push(predicate);
         }
     }
 
+    /// Compiles the state predicate that spares the search from testing `taken` on every step. `t` is its term
+    /// `<<action>>_subscript`. A model has one for each fair branch, and those tests would take most of the time.
+    fn note_totality(&mut self, t: Scoped<'s>, taken: usize, [action, subscript]: [Scoped<'s>; 2]) {
+        let is_wanted =
+            self.fairness_checks.is_some() && self.machine.is_mpcal && !self.summary(t).is_impure;
+        if !is_wanted || !self.lists_variables(subscript) {
+            return;
+        }
+
+        let is_total = self.in_new_epoch(false, |compiler| compiler.is_total(action, None));
+        let is_total = self.memoized(t, is_total);
+        let is_total = self.add_predicate(t, is_total, false);
+        if let Some(checks) = &mut self.fairness_checks {
+            checks.totalities.insert(taken, is_total);
+        }
+    }
+
     /// Makes the search meet the errors of `<<action>>_subscript` on every step, for the fairness condition `t`.
     fn require_steps(&mut self, t: Scoped<'s>, action: Scoped<'s>, subscript: Scoped<'s>) {
-        let is_total = self.in_new_epoch(false, |compiler| compiler.is_total(action, subscript));
+        let is_total =
+            self.in_new_epoch(false, |compiler| compiler.is_total(action, Some(subscript)));
         let is_total = self.memoized(t, is_total);
         let is_total = self.add_predicate(t, is_total, false);
 
