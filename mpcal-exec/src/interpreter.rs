@@ -5,6 +5,7 @@
 //! that the checker can memoize it.
 
 pub(super) mod branches;
+pub(super) mod channels;
 pub(super) mod context;
 pub(super) mod coverage;
 mod environment;

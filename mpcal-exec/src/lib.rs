@@ -17,6 +17,7 @@ mod terms;
 pub use self::constants::{configured_values, set_configured_value};
 pub use self::front::bundle::configuration as configuration_part;
 pub use self::interpreter::branches::{Arm, Branch};
+pub use self::interpreter::channels::Channels;
 pub use self::interpreter::coverage::Coverage;
 pub use self::interpreter::exploration::{ExplorationSummary, coverage, explore};
 pub use self::interpreter::fault::Fault;

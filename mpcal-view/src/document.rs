@@ -4,7 +4,7 @@ use mpcal_values::Value;
 use serde::Serialize;
 
 use crate::delta::Change;
-use crate::value::Json;
+use crate::value::{Json, entries};
 
 macro_rules! ids {
     ($($name:ident: $table:literal,)*) => {$(
@@ -88,6 +88,8 @@ pub struct Step {
     pub values: Vec<(VariableId, Value)>,
     /// `true` if the process crashes in this step, so that the messages that disappear are lost.
     pub is_crash: bool,
+    /// The processes of the node that takes the step as a whole, as in a crash. It is empty for the step of a process.
+    pub node: Vec<LaneId>,
 }
 
 /// A branch that a step has taken.
@@ -112,6 +114,23 @@ impl Branch {
     }
 }
 
+/// The meaning of the values that an [`Access`] reads and writes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Protocol {
+    /// The values may be messages, which is inferred from the run.
+    #[default]
+    Unknown,
+    /// Each value is one message, and the indices select an inbox.
+    Link,
+    /// A written value is a function from inboxes to messages.
+    Broadcast,
+    /// A written value is a sequence of messages for the inbox at the indices.
+    Batch,
+    /// The values come from or go to something other than a process, such as a client or a timer.
+    External,
+}
+
 /// A read or write of a `ref` parameter.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -128,6 +147,10 @@ pub struct Access {
     pub is_mapped: bool,
     /// The global variable behind the parameter, and its value right after this access.
     pub effect: Option<(VariableId, Value)>,
+    /// The meaning of the value.
+    pub protocol: Protocol,
+    /// The source text of the access.
+    pub span: Option<SpanId>,
 }
 
 impl Access {
@@ -141,7 +164,25 @@ impl Access {
             value,
             is_mapped: true,
             effect: None,
+            protocol: Protocol::Unknown,
+            span: None,
         }
+    }
+
+    /// Returns the indices of each inbox that this access sends to, with its messages. Returns `None` unless this is a
+    /// write to a standard link.
+    pub(crate) fn posted(&self) -> Option<Vec<(Vec<Value>, Vec<&Value>)>> {
+        let parts = || entries(&self.value).into_iter();
+        let messages = match self.protocol {
+            _ if !self.is_write => return None,
+            Protocol::Unknown | Protocol::External => return None,
+            Protocol::Broadcast => {
+                return Some(parts().map(|(to, it)| (vec![to], vec![it])).collect());
+            }
+            Protocol::Link => vec![&self.value],
+            Protocol::Batch => parts().map(|(_, message)| message).collect(),
+        };
+        Some(vec![(self.indices.clone(), messages)])
     }
 
     /// Converts an access of a step log. Returns `None` if its value was not recorded.
@@ -419,6 +460,7 @@ pub(crate) struct StepRecord {
 }
 
 #[derive(Clone, Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
 pub(crate) struct Message {
     pub(crate) label: String,
     pub(crate) value: Json,
@@ -428,9 +470,13 @@ pub(crate) struct Message {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) sent: Option<usize>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) send_span: Option<SpanId>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) to: Option<LaneId>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) received: Option<usize>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) receive_span: Option<SpanId>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) lost: Option<usize>,
 }

@@ -1,6 +1,6 @@
 //! Self-contained HTML pages that show a run of a model: a counterexample, a step log or a failed simulation.
 //!
-//! A [`Run`] collects processes, variables and steps. [`Run::finish`] infers the messages between the processes and
+//! A [`Run`] collects processes, variables and steps. [`Run::finish`] finds the messages between the processes and
 //! returns the [`Document`], which is the JSON that the page renders.
 //!
 //! # Examples
@@ -33,7 +33,7 @@ mod value;
 
 pub use self::document::{
     Access, Branch, Choice, Document, Fault, FaultKind, LabelId, LaneId, Live, Origin, Outcome,
-    OutcomeKind, Reason, SourceId, SpanId, Step, StepKind, VariableId,
+    OutcomeKind, Protocol, Reason, SourceId, SpanId, Step, StepKind, VariableId,
 };
 pub use self::run::Run;
 pub use self::value::{Json, abbreviate};

@@ -1,4 +1,4 @@
-//! Inference of the messages in a run, for models that do not say which of their variables are mailboxes.
+//! The messages in a run. `links` follows those on the standard links of a behaviour, and all others are inferred.
 //!
 //! Every value that a step might have sent becomes a *candidate*. `states` finds candidates in the changes to global
 //! variables, and `accesses` finds them in reads and writes. At the end, the [`Ledger`] keeps only the candidates of
@@ -7,13 +7,15 @@
 mod accesses;
 mod caption;
 mod collections;
+mod links;
 mod states;
 
 use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 
 use mpcal_values::{Str, Value};
 
-use crate::document::{LaneId, Message};
+use self::links::Links;
+use crate::document::{LaneId, Message, SpanId, VariableId};
 use crate::value::{Json, entry, place};
 
 /// The names of the record fields that hold the id of a message's receiver.
@@ -36,6 +38,15 @@ struct Channel {
     is_entry: bool,
 }
 
+/// A send or a receive.
+#[derive(Clone, Copy)]
+struct Event {
+    lane: LaneId,
+    step: usize,
+    /// The access that sends or receives, if it is known.
+    span: Option<SpanId>,
+}
+
 /// A value that may be a message.
 struct Candidate {
     value: Value,
@@ -43,10 +54,9 @@ struct Candidate {
     channel: usize,
     /// The keys that lead from the channel to the queue, set or bag that holds the value.
     path: Vec<Value>,
-    /// The sending process and step, or `None` if the value was there from the start.
-    sent: Option<(LaneId, usize)>,
-    /// The processes that have received the value, each with its step.
-    received: Vec<(LaneId, usize)>,
+    /// The send, or `None` if the value was there from the start.
+    sent: Option<Event>,
+    received: Vec<Event>,
     /// The step at which the value was dropped.
     lost: Option<usize>,
     /// `true` if an addressee is enough to make the channel a mailbox, because the value was queued or written as such.
@@ -59,6 +69,9 @@ type Mailbox = (usize, Vec<Value>);
 /// The candidates of a run, and the tables that match each receive with its send.
 #[derive(Default)]
 pub(crate) struct Ledger {
+    pub(crate) links: Links,
+    /// The variables whose changes are no candidates.
+    pub(crate) ignored: HashSet<VariableId>,
     /// The `self` of each process.
     ids: Vec<Option<Value>>,
     /// The first process with each id.
@@ -100,7 +113,7 @@ impl Ledger {
         channel: usize,
         path: Vec<Value>,
         value: Value,
-        sent: Option<(LaneId, usize)>,
+        sent: Option<Event>,
     ) -> usize {
         self.candidates.push(Candidate {
             value,
@@ -115,13 +128,7 @@ impl Ledger {
     }
 
     /// Adds a candidate that is in transit, and returns its index.
-    fn send(
-        &mut self,
-        channel: usize,
-        path: Vec<Value>,
-        value: Value,
-        sent: (LaneId, usize),
-    ) -> usize {
+    fn send(&mut self, channel: usize, path: Vec<Value>, value: Value, sent: Event) -> usize {
         let queue = self
             .in_transit
             .entry(value.clone())
@@ -152,7 +159,7 @@ impl Ledger {
             .find_map(|id| self.processes.get(id).copied());
         let sender_id = candidate
             .sent
-            .and_then(|(sender, _)| self.ids[sender.0].as_ref());
+            .and_then(|sent| self.ids[sent.lane.0].as_ref());
         // A key may be a tuple of a process and a port, or of a sender and a receiver.
         let keys = candidate.path.iter().flat_map(|key| match key {
             Value::Seq(parts) if !self.processes.contains_key(key) => parts.iter().collect(),
@@ -170,7 +177,7 @@ impl Ledger {
         // The process that receives from each queue, or `None` if several do.
         let mut readers: HashMap<(usize, &[Value]), Option<LaneId>> = HashMap::new();
         for candidate in &self.candidates {
-            let Some((sender, _)) = candidate.sent else {
+            let Some(Event { lane: sender, .. }) = candidate.sent else {
                 continue;
             };
             let is_addressed =
@@ -179,12 +186,12 @@ impl Ledger {
                 && (candidate
                     .received
                     .iter()
-                    .any(|(receiver, _)| *receiver != sender)
+                    .any(|receive| receive.lane != sender)
                     || is_addressed())
             {
                 mailboxes.insert(candidate.channel);
             }
-            for (receiver, _) in candidate
+            for Event { lane: receiver, .. } in candidate
                 .received
                 .iter()
                 .filter(|_| !candidate.path.is_empty())
@@ -201,22 +208,23 @@ impl Ledger {
             .iter()
             .filter(|candidate| mailboxes.contains(&candidate.channel))
         {
-            let (from, sent) = candidate.sent.unzip();
-            let message = |to, received, lost| Message {
+            let message = |to, receive: Option<&Event>, lost| Message {
                 label: caption::of(&candidate.value),
                 value: Json(candidate.value.clone()),
                 channel: place(&self.channels[candidate.channel].name, &candidate.path),
-                from,
-                sent,
+                from: candidate.sent.map(|send| send.lane),
+                sent: candidate.sent.map(|send| send.step),
+                send_span: candidate.sent.and_then(|send| send.span),
                 to,
-                received,
+                received: receive.map(|receive| receive.step),
+                receive_span: receive.and_then(|receive| receive.span),
                 lost,
             };
             messages.extend(
                 candidate
                     .received
                     .iter()
-                    .map(|(to, step)| message(Some(*to), Some(*step), None)),
+                    .map(|receive| message(Some(receive.lane), Some(receive), None)),
             );
             if candidate.received.is_empty() {
                 let reader = readers
@@ -230,6 +238,7 @@ impl Ledger {
                 ));
             }
         }
+        messages.extend(self.links.messages(&self.processes));
         messages.sort_by_key(|message| message.sent);
         messages
     }

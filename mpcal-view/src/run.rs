@@ -152,6 +152,27 @@ impl Run {
         id
     }
 
+    /// Declares that the global `variable` is a standard link, whose inboxes have `index_count` indices. Call it before
+    /// the first step.
+    ///
+    /// `late` is the variable that holds the messages whose sender has lost its disk, and that may still arrive.
+    pub fn link(&mut self, variable: VariableId, index_count: usize, late: Option<VariableId>) {
+        let name = &self.document.variables[variable.0].name;
+        self.ledger.links.add(variable, name, index_count, late);
+        self.ignore(variable);
+    }
+
+    /// Declares that `lane` reads the inboxes of `link` whose indices start with `indices`. Does nothing unless `link` is a
+    /// [standard link](Self::link).
+    pub fn inbox(&mut self, link: VariableId, indices: Vec<Value>, lane: LaneId) {
+        self.ledger.links.add_reader(link, indices, lane);
+    }
+
+    /// Infers no messages from the changes to `variable`.
+    pub fn ignore(&mut self, variable: VariableId) {
+        self.ledger.ignored.insert(variable);
+    }
+
     /// Returns the index of the last step, or `None` if the run is empty.
     #[must_use]
     pub fn last(&self) -> Option<usize> {
@@ -161,17 +182,19 @@ impl Run {
     /// Appends a step, and returns its index. The first step is the initial state.
     pub fn push(&mut self, mut step: Step) -> usize {
         let index = self.document.steps.len();
+        if matches!(self.document.origin, Origin::Trace | Origin::Simulation) {
+            self.ledger.follow_accesses(index, &step);
+        } else {
+            self.ledger
+                .follow_states(index, &step, &self.document.variables, &self.values);
+        }
+
         if index == 0 {
             step.kind = Some(StepKind::Initial);
             for (variable, value) in step.values.drain(..) {
                 self.document.variables[variable.0].initial = Some(Json(value.clone()));
                 self.values[variable.0] = Some(value);
             }
-        } else if matches!(self.document.origin, Origin::Trace | Origin::Simulation) {
-            self.ledger.follow_accesses(index, &step);
-        } else {
-            self.ledger
-                .follow_states(index, &step, &self.document.variables, &self.values);
         }
         self.document.steps.push(self.record(&step));
         step.values
@@ -240,7 +263,7 @@ impl Run {
         self.document.live = Some(live);
     }
 
-    /// Infers the messages, and returns the document. The last step is selected, unless `outcome` names another.
+    /// Finds the messages, and returns the document. The last step is selected, unless `outcome` names another.
     #[must_use]
     pub fn finish(mut self, mut outcome: Outcome) -> Document {
         outcome.step = outcome.step.or(self.last());

@@ -2,9 +2,10 @@
 //!
 //! A behaviour has only states. For an MPCal model, `processes` repeats each step in the interpreter to find its branches,
 //! reads and writes. For a plain specification, `actions` finds them in the next-state relation, and gives a translated
-//! algorithm its processes.
+//! algorithm its processes. In both cases, `channels` names the standard links of an MPCal model.
 
 mod actions;
+mod channels;
 mod listing;
 mod outcome;
 mod processes;
@@ -16,8 +17,8 @@ use std::path::Path;
 use mpcal_check::{Component, Specification, State};
 use mpcal_compiler::Sources;
 use mpcal_eval::spec::Spec;
-use mpcal_exec::Program;
-use mpcal_view::{Document, Fault, FaultKind, Origin, Run, Step};
+use mpcal_exec::{Channels, Program};
+use mpcal_view::{Access, Document, Fault, FaultKind, Origin, Run, Step};
 
 use self::actions::Actions;
 use self::listing::Listing;
@@ -55,6 +56,8 @@ pub(super) struct Page<'m> {
     pub(super) run: Run,
     listing: Listing<'m>,
     narrator: Narrator<'m>,
+    /// The variables that can hold messages, if the behaviour is that of an MPCal model or of its translation.
+    pub(super) channels: Option<Channels>,
     /// The last state, which is empty before the first.
     state: Vec<Component>,
 }
@@ -74,10 +77,16 @@ impl<'m> Page<'m> {
             }
             Model::Printed(spec) => Narrator::Actions(Box::new(Actions::new(None, spec))),
         };
+        let program = match model {
+            Model::Archetypes(program) => Some(program),
+            Model::Plain(system) => system.translated_model(),
+            Model::Printed(_) => None,
+        };
         Self {
             run,
             listing,
             narrator,
+            channels: program.map(Program::channels),
             state: Vec::new(),
         }
     }
@@ -102,6 +111,13 @@ impl<'m> Page<'m> {
 
     /// Takes `step`, which [`describe`](Self::describe) has just returned for `next`. Returns its index.
     pub(super) fn take(&mut self, step: Step, next: &State) -> usize {
+        if let (None, Some(channels)) = (self.run.last(), &self.channels) {
+            channels::declare(&mut self.run, channels, next);
+            if let Narrator::Processes(processes) = &self.narrator {
+                processes.declare_inboxes(&mut self.run, channels, next);
+            }
+        }
+
         let is_crash = step.is_crash;
         let index = self.run.push(step);
         if let Narrator::Processes(processes) = &mut self.narrator {
@@ -144,6 +160,18 @@ impl<'m> Page<'m> {
                 processes.untaken_step(&mut self.run, &self.listing, name, label)
             }
             Narrator::Actions(_) => Step::default(),
+        }
+    }
+
+    /// Converts the accesses of a logged step of the process `name`.
+    pub(super) fn logged_accesses(
+        &self,
+        name: &str,
+        logged: &[mpcal_values::steps::Access],
+    ) -> Vec<Access> {
+        match &self.narrator {
+            Narrator::Processes(processes) => processes.logged_accesses(name, logged),
+            Narrator::Actions(_) => Vec::new(),
         }
     }
 

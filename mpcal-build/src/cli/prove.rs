@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use bytesize::ByteSize;
 use mpcal_compiler::diagnostic::Severity;
 use mpcal_compiler::{Source, Sources};
-use mpcal_exec::SpecCompilation;
+use mpcal_exec::{Channels, SpecCompilation};
 use mpcal_prove::{Error, Options, Verdict, prove_module};
 
 use self::deployment::Deployment;
@@ -140,9 +140,17 @@ impl Prove {
         proof.diagnostics = report::apply_deny(config, proof.diagnostics);
         output::print(&proof, sources, format)?;
         if let Some(path) = &self.html {
+            let model = config.compilation(&self.file).ok();
+            let channels = model.as_ref().and_then(Channels::of);
             page::write(
                 path,
-                &output::document(&self.file, &proof, &compilation, &deployment.warnings),
+                &output::document(
+                    &self.file,
+                    &proof,
+                    &compilation,
+                    channels,
+                    &deployment.warnings,
+                ),
                 format,
             )?;
         }

@@ -2,6 +2,7 @@
 
 mod batches;
 mod fair_branches;
+mod pages;
 mod queue_code;
 
 /// The model that the manual quotes.

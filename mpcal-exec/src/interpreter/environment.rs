@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use mpcal_compiler::base::source::Span;
 use mpcal_compiler::compilation::Compilation;
 use mpcal_compiler::ir::environment::{Purpose, Substitute};
 use mpcal_compiler::ir::normal::Block;
@@ -92,6 +93,7 @@ impl<'r> EvalContext<'r> {
     /// Runs a substitute in place of the `read` block of `parameter`.
     pub(crate) fn read_substitute(
         &mut self,
+        span: Span,
         substitute: Substitute,
         parameter: VariableId,
         indices: &'r [Expr],
@@ -102,7 +104,7 @@ impl<'r> EvalContext<'r> {
             .collect::<Eval<_>>()?;
         let body = &self.program.normal.mapping_macros[substitute.mapping.index()].read;
         if self.path.is_some() && substitute.purpose == Purpose::Read {
-            return self.logged_read(parameter, indices, body);
+            return self.logged_read(span, parameter, indices, body);
         }
 
         let yielded = self.mapping(self.target(parameter).variable, indices, None, body)?;

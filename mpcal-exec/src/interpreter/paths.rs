@@ -92,6 +92,8 @@ impl Decision {
 pub struct PathAccess {
     /// `true` for a write.
     pub is_write: bool,
+    /// The source text of the access.
+    pub span: Span,
     /// The name of the parameter.
     pub parameter: String,
     /// The indices of the access.
@@ -103,7 +105,7 @@ pub struct PathAccess {
     /// `true` if that is the standard macro `Crash`.
     pub is_crash: bool,
     /// The macro, if it is a standard one.
-    pub(crate) standard: Option<Standard>,
+    pub standard: Option<Standard>,
     /// The index of the global variable behind the parameter, and its value right after the access.
     pub global: Option<(usize, Value)>,
 }
@@ -440,6 +442,7 @@ impl<'r> EvalContext<'r> {
     #[cold]
     pub(crate) fn logged_read(
         &mut self,
+        span: Span,
         parameter: VariableId,
         indices: Vec<Value>,
         body: &'r [Step],
@@ -455,7 +458,7 @@ impl<'r> EvalContext<'r> {
             PathStop::from("the `read` body of the mapping macro yields no value")
         })?;
         if let Ok(value) = &yielded {
-            self.log_access(false, parameter, indices, value.clone());
+            self.log_access(false, span, parameter, indices, value.clone());
         }
         Ok(yielded)
     }
@@ -484,7 +487,7 @@ impl<'r> EvalContext<'r> {
         if let Some(stored) = stored {
             self.assign(span, target.variable, &indices, stored?)?;
         }
-        self.log_access(true, parameter, indices, value);
+        self.log_access(true, span, parameter, indices, value);
         Ok(())
     }
 
@@ -509,6 +512,7 @@ impl<'r> EvalContext<'r> {
     fn log_access(
         &mut self,
         is_write: bool,
+        span: Span,
         parameter: VariableId,
         indices: Vec<Value>,
         value: Value,
@@ -527,6 +531,7 @@ impl<'r> EvalContext<'r> {
         if let Some(log) = self.path.as_mut().filter(|_| is_mapped || global.is_some()) {
             log.accesses.push(PathAccess {
                 is_write,
+                span,
                 parameter,
                 indices,
                 value,

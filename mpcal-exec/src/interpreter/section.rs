@@ -595,7 +595,7 @@ impl<'r> EvalContext<'r> {
                 let value = if let Some(request) = further {
                     Ok(request)
                 } else if let Some(substitute) = self.substitute(*bound, *parameter) {
-                    self.read_substitute(substitute, *parameter, indices)?
+                    self.read_substitute(*span, substitute, *parameter, indices)?
                 } else {
                     self.read(*span, *parameter, indices)?
                 };
@@ -733,7 +733,7 @@ impl<'r> EvalContext<'r> {
         }
         let body = &self.program.normal.mapping_macros[mapping.index()].read;
         if self.path.is_some() {
-            return self.logged_read(parameter, indices, body);
+            return self.logged_read(span, parameter, indices, body);
         }
         let yielded = self.mapping(target.variable, indices, None, body)?;
         let yielded = yielded.ok_or_else(|| {

@@ -158,42 +158,25 @@ impl Comparison<'_> {
         let new = new.part(prefix, new.len());
         let suffix = common_suffix(&old, &new);
         // The items that remain are in the same order in both versions.
-        let mut rest: Vec<_> = (prefix + 1..)
-            .zip(new.iter().take(new.len() - suffix))
-            .collect();
+        let mut rest: Vec<_> = new.iter().take(new.len() - suffix).collect();
         let mut next = 0;
         let mut added = Vec::new();
-        for (position, item) in (prefix + 1..).zip(old.iter().take(old.len() - suffix)) {
+        for item in old.iter().take(old.len() - suffix) {
             match rest[next..]
                 .iter()
                 .take(MAX_INSERTED)
-                .position(|(_, kept)| *kept == item)
+                .position(|kept| *kept == item)
             {
                 Some(skipped) => {
                     added.extend_from_slice(&rest[next..next + skipped]);
                     next += skipped + 1;
                 }
-                None => self.item(false, position, item),
+                None => self.push(false, item, Container::Queue),
             }
         }
         added.extend(rest.drain(next..));
-        added
-            .into_iter()
-            .for_each(|(position, item)| self.item(true, position, item));
-    }
-
-    /// Records an item that enters or leaves a sequence.
-    ///
-    /// A standard link maps each sender to its queue, and drops empty queues. If the senders are `1..n`, that function is
-    /// a sequence, and the item is a queue instead of a message.
-    fn item(&mut self, is_added: bool, position: usize, item: &Value) {
-        let is_queue = matches!(item, Value::Seq(inner) if !inner.is_empty() && match self.access {
-            Some(_) => inner.iter().all(|message| self.is_accessed(message)),
-            None => inner.iter().all(is_record),
-        });
-        match is_queue {
-            true => self.entry(is_added, Value::Int(position as i64), item),
-            false => self.push(is_added, item, Container::Queue),
+        for item in added {
+            self.push(true, item, Container::Queue);
         }
     }
 

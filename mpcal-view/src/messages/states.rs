@@ -7,9 +7,9 @@ use std::collections::HashMap;
 
 use mpcal_values::Value;
 
-use super::Ledger;
 use super::collections::{self, Container, Element};
-use crate::document::{Access, LaneId, Step, Variable, VariableId};
+use super::{Event, Ledger};
+use crate::document::{Access, Protocol, Step, Variable, VariableId};
 use crate::value::{entries, entry, is_record, is_scalar};
 
 /// One change to a global variable, by a single access or by the rest of a step.
@@ -19,7 +19,7 @@ struct Update<'u> {
     new: &'u Value,
     /// The access through a mapping macro that made the change.
     access: Option<&'u Access>,
-    by: (LaneId, usize),
+    by: Event,
     is_crash: bool,
 }
 
@@ -32,7 +32,15 @@ impl Ledger {
         variables: &[Variable],
         before: &[Option<Value>],
     ) {
+        let id = step.lane.and_then(|lane| self.ids[lane.0].as_ref());
+        self.links.follow(index, step, before, &self.processes, id);
+
         let Some(lane) = step.lane else { return };
+        let event = |span| Event {
+            lane,
+            step: index,
+            span,
+        };
         let first_new = self.candidates.len();
         let effects = step
             .accesses
@@ -43,6 +51,9 @@ impl Ledger {
         for ((variable, new), access) in
             effects.chain(step.values.iter().map(|value| (value, None)))
         {
+            if self.ignored.contains(variable) {
+                continue;
+            }
             let Variable {
                 name, lane: None, ..
             } = &variables[variable.0]
@@ -55,6 +66,7 @@ impl Ledger {
             else {
                 continue;
             };
+            let by = event(access.and_then(|access| access.span));
             let access = access.filter(|access| access.is_mapped);
             if access.is_some() || old != new {
                 let channel = self.channel(name, false);
@@ -63,7 +75,7 @@ impl Ledger {
                     old,
                     new,
                     access,
-                    by: (lane, index),
+                    by,
                     is_crash: step.is_crash,
                 };
                 self.update(&update, &mut received);
@@ -73,8 +85,10 @@ impl Ledger {
         let reads = step
             .accesses
             .iter()
-            .filter(|access| access.is_mapped && !access.is_write);
-        for value in reads.map(|read| &read.value).chain(&step.chosen) {
+            .filter(|access| access.is_mapped && !access.is_write)
+            .filter(|read| read.protocol == Protocol::Unknown)
+            .map(|read| (&read.value, read.span));
+        for (value, span) in reads.chain(step.chosen.iter().map(|value| (value, None))) {
             if is_scalar(value)
                 || received
                     .iter()
@@ -93,9 +107,9 @@ impl Ledger {
                 && candidate
                     .received
                     .iter()
-                    .all(|(receiver, _)| *receiver != lane)
+                    .all(|receive| receive.lane != lane)
             {
-                candidate.received.push((lane, index));
+                candidate.received.push(event(span));
             }
         }
     }
@@ -118,7 +132,7 @@ impl Ledger {
             let reads_collection = access.is_some_and(|read| !is_scalar(&read.value)) && old == new;
             if reads_collection
                 && self.processes.contains_key(index)
-                && self.ids[by.0.0].as_ref() != Some(index)
+                && self.ids[by.lane.0].as_ref() != Some(index)
             {
                 self.shared.insert(channel);
             }
@@ -153,7 +167,7 @@ impl Ledger {
                 .take(&value, &key)
                 .unwrap_or_else(|| self.add(channel, key.1, value, None));
             match is_lost {
-                true => self.candidates[index].lost = Some(by.1),
+                true => self.candidates[index].lost = Some(by.step),
                 false => self.candidates[index].received.push(by),
             }
             taken.push(index);
@@ -167,7 +181,7 @@ impl Ledger {
             (
                 self.candidates[index].lost,
                 self.candidates[index].is_posted,
-            ) = (Some(by.1), true);
+            ) = (Some(by.step), true);
         }
         for Element {
             path,

@@ -11,6 +11,7 @@ use mpcal_exec::Decision as ShownDecision;
 use mpcal_values::Value;
 use mpcal_view::{Branch, LaneId, Run, Step};
 
+use super::channels::{is_node_action, node_of};
 use super::listing::Listing;
 
 pub(super) struct Actions<'m> {
@@ -85,6 +86,13 @@ impl<'m> Actions<'m> {
                 .filter_map(|(arm, decision)| branch(run, listing, arm, decision))
                 .collect();
             step.chosen = path.witnesses;
+        }
+        if is_node_action(name) {
+            // TLC may leave out the argument, and then any process may be on the node.
+            let node = node_of(name);
+            let is_member = |id| node.as_ref().is_none_or(|ids| ids.contains(id));
+            let members = self.lanes.iter().filter(|(id, _)| is_member(id));
+            step.node = members.map(|(_, lane)| *lane).collect();
         }
         let earlier = program_counters(before);
         let mut moved = counters

@@ -5,12 +5,12 @@
 use std::collections::{BTreeMap, HashMap};
 
 use mpcal_check::{Component, ComponentValue, State};
-use mpcal_exec::{Path, PathFinder, Process, Program, State as ModelState, Transition};
+use mpcal_exec::{Channels, Path, PathFinder, Process, Program, State as ModelState, Transition};
 use mpcal_values::Value;
 use mpcal_view::{Access, LaneId, Run, Step, StepKind};
 
+use super::channels::{node_of, protocol};
 use super::listing::Listing;
-use super::tlc_value;
 
 /// The names of the labels and boolean parameters that stand for a crash by convention, in lower case.
 const CRASH_NAMES: [&str; 4] = ["crash", "crashed", "fail", "faillabel"];
@@ -71,7 +71,8 @@ impl<'m> Processes<'m> {
         self.described = actor.map(|actor| (actor, None));
         step.lane = actor.map(|actor| self.processes[actor].1);
         let Some(actor) = actor else {
-            step.lane = self.affected(next).1.first().copied();
+            step.node = self.affected(next).1;
+            step.lane = step.node.first().copied();
             step.is_crash = is_node_crash(next);
             return step;
         };
@@ -120,18 +121,52 @@ impl<'m> Processes<'m> {
             ));
         }
         if let Some(logged) = logged {
-            let access = |logged| {
-                let mut access = Access::logged(logged)?;
-                access.is_mapped = program.mapped(process, logged).is_some();
-                Some(access)
-            };
-            step.accesses = logged.iter().filter_map(access).collect();
+            // The path has followed the logged accesses to mapped global variables, in their order.
+            let mut accesses = self.logged_accesses(&self.processes[actor].0, logged);
+            let followed = step.accesses.iter();
+            let followed = followed.filter(|access| access.is_mapped && access.effect.is_some());
+            let mapped = accesses.iter_mut().filter(|access| access.is_mapped);
+            for (access, followed) in mapped.zip(followed) {
+                access.span = followed.span;
+            }
+            step.accesses = accesses;
         }
         step.is_crash |= next
             .step
             .as_ref()
             .is_some_and(|(_, label)| is_crash_name(label));
         step
+    }
+
+    /// Converts the accesses of a logged step of the process `name`.
+    pub(super) fn logged_accesses(
+        &self,
+        name: &str,
+        logged: &[mpcal_values::steps::Access],
+    ) -> Vec<Access> {
+        let process = self.position(name).map(|actor| &self.processes[actor].2);
+        let convert = |logged| {
+            let mut access = Access::logged(logged)?;
+            if let Some(process) = process {
+                access.is_mapped = self.program.mapped(process, logged).is_some();
+                access.protocol = protocol(self.program.standard_macro(process, &access.parameter));
+            }
+            Some(access)
+        };
+        logged.iter().filter_map(convert).collect()
+    }
+
+    /// Tells `run` which process reads each inbox of a standard link. `first` is the first state.
+    pub(super) fn declare_inboxes(&self, run: &mut Run, channels: &Channels, first: &State) {
+        if channels.links.is_empty() {
+            return;
+        }
+        for (process, name, indices) in self.program.held_parts(&self.state(&first.components)) {
+            if channels.links.iter().any(|(link, _)| link == name) {
+                let link = run.variable(name, None);
+                run.inbox(link, indices, self.processes[process].1);
+            }
+        }
     }
 
     /// Moves from `before` to `next`, the state that was described last. Returns `true` if the process of that step has
@@ -155,15 +190,11 @@ impl<'m> Processes<'m> {
             if let (false, ComponentValue::Process(label, variables)) =
                 (is_current, &component.value)
             {
-                let variables: Vec<_> = variables
-                    .iter()
-                    .map(|(name, value)| (&**name, value.clone()))
-                    .collect();
                 // A state does not show the call stack, which a process loses if it starts over.
                 if is_node_crash(next) && label == self.initial[n].label() {
                     process.clone_from(&self.initial[n]);
                 }
-                self.program.restore(process, label, &variables);
+                restore(self.program, process, label, variables);
             }
         }
         actor.is_some_and(|actor| self.processes[actor].2.has_ended())
@@ -176,12 +207,9 @@ impl<'m> Processes<'m> {
             return (Vec::new(), Vec::new());
         };
         let actor = actor_name(step);
-        let call = action
-            .strip_suffix(')')
-            .and_then(|call| call.split_once('('));
-        let node = call.map(|(_, argument)| tlc_value::parse(argument));
+        let node = node_of(action);
 
-        let is_on_node = |process: &Process| matches!((&node, process.id()), (Some(Value::Set(ids)), Some(id)) if ids.contains(id));
+        let is_on_node = |process: &Process| matches!((&node, process.id()), (Some(ids), Some(id)) if ids.contains(id));
         self.processes
             .iter()
             .filter(|(name, _, process)| name == actor || is_on_node(process))
@@ -312,6 +340,15 @@ impl<'m> Processes<'m> {
     }
 }
 
+/// Moves `process` to `label`, and gives its variables the values that a state shows.
+fn restore(program: &Program, process: &mut Process, label: &str, variables: &[(String, Value)]) {
+    let variables: Vec<_> = variables
+        .iter()
+        .map(|(name, value)| (&**name, value.clone()))
+        .collect();
+    program.restore(process, label, &variables);
+}
+
 /// Adds the branches and accesses of `path` to `step`.
 fn narrate(run: &mut Run, listing: &Listing<'_>, program: &Program, path: &Path, step: &mut Step) {
     step.branches = path
@@ -333,6 +370,8 @@ fn narrate(run: &mut Run, listing: &Listing<'_>, program: &Program, path: &Path,
             .and_then(|(at, value)| Some((program.globals().nth(*at)?, value)));
         access.effect = global.map(|(name, value)| (run.variable(name, None), value.clone()));
         access.is_mapped = recorded.is_mapped;
+        access.protocol = protocol(recorded.standard);
+        access.span = Some(listing.span(run, recorded.span));
         step.accesses.push(access);
         step.is_crash |= !recorded.is_write
             && recorded.value == Value::Bool(true)

@@ -8,7 +8,7 @@ use std::path::Path;
 use mpcal_check::{Component, ComponentValue, Explanation, State};
 use mpcal_compiler::{Compilation, Source, with_stack};
 use mpcal_exec::SpecCompilation;
-use mpcal_exec::{Program, State as ModelState};
+use mpcal_exec::{Channels, Program, State as ModelState};
 use mpcal_tools::counterexample::{self, Behaviour, Origins, Verdict};
 use mpcal_view::{Document, Origin, Outcome, OutcomeKind};
 
@@ -36,6 +36,7 @@ pub(in crate::cli) fn write(
             of_specification(
                 file,
                 &config.spec_compilation(source, configuration, true),
+                Channels::of(&compilation),
                 &printed,
                 outcome,
             )
@@ -163,6 +164,7 @@ fn of_model(
 fn of_specification(
     file: &Path,
     compilation: &SpecCompilation,
+    channels: Option<Channels>,
     printed: &[State],
     mut outcome: Outcome,
 ) -> Document {
@@ -172,6 +174,7 @@ fn of_specification(
         compilation.sources(),
         Model::Printed(compilation.spec()),
     );
+    page.channels = channels;
     page.extend(printed);
     let explain = || {
         let spec = compilation.spec()?;

@@ -5,7 +5,7 @@ use std::path::Path;
 use mpcal_check::{Specification, SpecificationOptions};
 use mpcal_compiler::diagnostic::Diagnostic;
 use mpcal_compiler::{Sources, with_stack};
-use mpcal_exec::SpecCompilation;
+use mpcal_exec::{Channels, SpecCompilation};
 use mpcal_prove::{Counterexample, Report, Verdict};
 use mpcal_view::{Document, Origin, Outcome, OutcomeKind};
 use serde_json::{Value as Json, json};
@@ -67,10 +67,11 @@ pub(super) fn document(
     file: &Path,
     proof: &Report,
     compilation: &SpecCompilation,
+    channels: Option<Channels>,
     warnings: &[Diagnostic],
 ) -> Document {
     if let Some(found) = &proof.counterexample {
-        return with_stack(|| counterexample_page(file, proof, found, compilation));
+        return with_stack(|| counterexample_page(file, proof, found, compilation, channels));
     }
 
     let is_proved = proof.verdict == Verdict::Proved;
@@ -102,6 +103,7 @@ fn counterexample_page(
     proof: &Report,
     found: &Counterexample,
     compilation: &SpecCompilation,
+    channels: Option<Channels>,
 ) -> Document {
     let system = Specification::new(
         &compilation.with_spec(found.spec.clone()),
@@ -109,6 +111,7 @@ fn counterexample_page(
     );
     let model = system.as_ref().map_or(Model::Printed(None), Model::Plain);
     let mut page = Page::new(file, Origin::Prove, compilation.sources(), model);
+    page.channels = channels;
 
     for state in &found.states {
         let mut step = page.describe(state, None);

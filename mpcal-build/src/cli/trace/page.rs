@@ -230,11 +230,7 @@ fn reject(
             };
             let mut step = page.untaken_step(&unmatched.process, &logged.label);
             (step.kind, step.time) = (Some(StepKind::Unchecked), clock(logged));
-            step.accesses = logged
-                .accesses()
-                .iter()
-                .filter_map(Access::logged)
-                .collect();
+            step.accesses = page.logged_accesses(&unmatched.process, &logged.accesses());
             // These steps are not in causal order, so only a rejected step receives, and none of them sends.
             step.accesses
                 .iter_mut()

@@ -36,6 +36,12 @@ impl Specification {
         Some((&model.program, &model.sources))
     }
 
+    /// Returns the model that this specification is the translation of, even if reports do not show its processes.
+    #[must_use]
+    pub fn translated_model(&self) -> Option<&Program> {
+        Some(&self.context.view.get()?.model.program)
+    }
+
     /// Returns the files in which the warnings have their positions.
     #[must_use]
     pub fn sources(&self) -> &Sources {

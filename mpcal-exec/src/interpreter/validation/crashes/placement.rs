@@ -92,6 +92,22 @@ fn places(context: &EvalContext<'_>, claim: &Claim<'_, '_>, is_single: bool) -> 
     keys.into_iter().map(|key| (claim.global, key)).collect()
 }
 
+impl Program {
+    /// Returns the parts of global variables that the processes of the initial `state` hold and change, which include
+    /// their inboxes. Each is the index of a process, the name of a variable, and the indices that select the part.
+    #[must_use]
+    pub fn held_parts(&self, state: &State) -> Vec<(usize, &str, Vec<Value>)> {
+        let storage = ProcessStorage::of_instances(&self.model, &self.normal);
+        let mut parts = Vec::new();
+        for (process, member) in members(self, &storage, state) {
+            for (variable, indices) in member.stored {
+                parts.push((process, &*self.model.variable(variable).name, indices));
+            }
+        }
+        parts
+    }
+}
+
 impl Member {
     /// Returns `true` if this process changes a part that `other` uses.
     fn supplies(&self, other: &Self) -> bool {
