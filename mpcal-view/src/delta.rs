@@ -1,10 +1,10 @@
 //! Deltas between two versions of a variable, so that a document grows with the changes and not with the states.
 //!
 //! A path consists of positions instead of keys. The page can therefore apply a change without comparing values.
+//! Two versions of a collection are compared without visiting the parts that they share in memory.
 
-use std::cmp::Ordering;
-
-use mpcal_values::{Seq, Value};
+use mpcal_values::operators::domain;
+use mpcal_values::{Function, Seq, Set, Value};
 use serde::Serialize;
 
 use crate::value::Json;
@@ -53,18 +53,8 @@ impl Differ<'_> {
         match (old, new) {
             _ if old == new => {}
             (Value::Seq(old), Value::Seq(new)) => self.sequences(old, new),
-            (Value::Set(old), Value::Set(new)) => {
-                self.sorted(
-                    old.iter().map(|key| (key, None)),
-                    new.iter().map(|key| (key, None)),
-                );
-            }
-            (Value::Function(old), Value::Function(new)) => {
-                self.sorted(
-                    old.iter().map(|(key, at)| (key, Some(at))),
-                    new.iter().map(|(key, at)| (key, Some(at))),
-                );
-            }
+            (Value::Set(old), Value::Set(new)) => self.sets(old, new),
+            (Value::Function(old), Value::Function(new)) => self.functions(old, new),
             _ => self.out.push(Change::Replace(
                 self.variable,
                 self.path.clone(),
@@ -117,12 +107,14 @@ impl Differ<'_> {
             self.splice(0, count, Vec::new());
             return self.splice(old.len() - count, 0, items(old.len() - count, new.len()));
         }
+        if old.len() == new.len() {
+            for (position, before, after) in differences(old, new) {
+                self.inside(position, before, after);
+            }
+            return;
+        }
         let old_rest = old.part(prefix, old.len());
         let new_rest = new.part(prefix, new.len());
-        if old.len() == new.len() {
-            let pairs = (prefix..).zip(old_rest.iter().zip(new_rest.iter()));
-            return pairs.for_each(|(position, (old, new))| self.inside(position, old, new));
-        }
         let suffix = common_suffix(&old_rest, &new_rest);
         self.splice(
             prefix,
@@ -131,53 +123,125 @@ impl Differ<'_> {
         );
     }
 
-    /// Merges the elements of two sets, or the entries of two functions, which are in ascending order.
-    fn sorted<'v, K: std::borrow::Borrow<Value>>(
-        &mut self,
-        old: impl Iterator<Item = (K, Option<&'v Value>)>,
-        new: impl Iterator<Item = (K, Option<&'v Value>)>,
-    ) {
-        let mut old = old.peekable();
-        let mut position = 0;
-        for (key, value) in new {
-            let order = |other: &(K, _)| Value::cmp(other.0.borrow(), key.borrow());
-            while old
-                .next_if(|other| order(other) == Ordering::Less)
-                .is_some()
-            {
-                self.splice(position, 1, Vec::new());
+    fn sets(&mut self, old: &Set<Value>, new: &Set<Value>) {
+        new.changed_keys(old, |element| {
+            let at = position(new, element);
+            match new.contains(element) {
+                true => self.splice(at, 0, vec![Item::Element(Json(element.clone()))]),
+                false => self.splice(at, 1, Vec::new()),
             }
-            let key_json = || Json(key.borrow().clone());
-            match (old.next_if(|other| order(other) == Ordering::Equal), value) {
-                (Some((_, Some(before))), Some(value)) => self.inside(position, before, value),
-                (Some(_), _) => {}
-                (None, Some(value)) => self.splice(
-                    position,
-                    0,
-                    vec![Item::Entry(key_json(), Json(value.clone()))],
-                ),
-                (None, None) => self.splice(position, 0, vec![Item::Element(key_json())]),
-            }
-            position += 1;
-        }
-        self.splice(position, old.count(), Vec::new());
+        });
     }
+
+    fn functions(&mut self, old: &Function<Value, Value>, new: &Function<Value, Value>) {
+        let keys = domain(new);
+        new.changed_keys(old, |key| {
+            let at = position(&keys, key);
+            match (old.get(key), new.get(key)) {
+                (Some(before), Some(after)) => self.inside(at, before, after),
+                (None, Some(after)) => {
+                    let entry = Item::Entry(Json(key.clone()), Json(after.clone()));
+                    self.splice(at, 0, vec![entry]);
+                }
+                (_, None) => self.splice(at, 1, Vec::new()),
+            }
+        });
+    }
+}
+
+/// Returns the number of `keys` that are less than `key`. Keys change in ascending order, so with the keys of the new
+/// version, this is the position at which `key` changes.
+fn position(keys: &Set<Value>, key: &Value) -> usize {
+    keys.len() - keys.range(key, None).len()
+}
+
+/// Returns the common positions at which the sequences have different items, in ascending order and with these items.
+fn differences<'s>(
+    one: &'s Seq<Value>,
+    other: &'s Seq<Value>,
+) -> impl Iterator<Item = (usize, &'s Value, &'s Value)> {
+    let len = one.len().min(other.len());
+    let mut start = 0;
+    std::iter::from_fn(move || {
+        let position = start + one.part(start, len).common_prefix(&other.part(start, len));
+        start = len.min(position + 1);
+
+        let index = position as i64 + 1;
+        (position < len).then(|| {
+            let item = |items: &'s Seq<Value>| items.at(index).expect("both have the position");
+            (position, item(one), item(other))
+        })
+    })
 }
 
 /// Returns `true` if the sequences have different items at `count` or more of their common positions.
 pub(crate) fn differs_in(one: &Seq<Value>, other: &Seq<Value>, count: usize) -> bool {
-    one.iter()
-        .zip(other.iter())
-        .filter(|(one, other)| one != other)
-        .take(count)
-        .count()
-        == count
+    differences(one, other).take(count).count() == count
 }
 
 /// Returns the number of items with which both sequences end.
 pub(crate) fn common_suffix(one: &Seq<Value>, other: &Seq<Value>) -> usize {
-    let is_equal = |back: &usize| {
-        one.at((one.len() - back) as i64).ok() == other.at((other.len() - back) as i64).ok()
-    };
-    (0..one.len().min(other.len())).take_while(is_equal).count()
+    let len = one.len().min(other.len());
+    let [one, other] = [one, other].map(|items| items.part(items.len() - len, items.len()));
+    let last = differences(&one, &other).last();
+    last.map_or(len, |(position, ..)| len - position - 1)
+}
+
+#[cfg(test)]
+mod tests {
+    use mpcal_values::operators::plan::visit_count;
+
+    use super::*;
+
+    const LEN: i64 = 20_000;
+
+    /// Returns the changes from `old` to `new` as JSON, and asserts that finding them visits few items.
+    #[track_caller]
+    fn changes(old: &Value, new: &Value) -> String {
+        let mut changes = Vec::new();
+        let before = visit_count();
+        diff(0, Some(old), new, &mut changes);
+        let visits = visit_count() - before;
+        assert!(visits < 1_000, "{visits} visits");
+        serde_json::to_string(&changes).unwrap()
+    }
+
+    #[test]
+    fn a_small_change_to_a_large_set_or_function_is_cheap() {
+        let old: Set<_> = (0..LEN).map(|n| Value::Int(2 * n)).collect();
+        let mut new = old.clone();
+        new.remove(&Value::Int(10));
+        new.insert(Value::Int(9_001));
+        assert_eq!(
+            changes(&Value::Set(old), &Value::Set(new)),
+            "[[0,[],5,1,[]],[0,[],4500,0,[9001]]]"
+        );
+
+        let old: Function<_, _> = (0..LEN)
+            .map(|n| (Value::Int(2 * n), Value::Int(0)))
+            .collect();
+        let mut new = old.clone();
+        new.insert(Value::Int(3), Value::Int(1));
+        new.insert(Value::Int(9_000), Value::Int(2));
+        assert_eq!(
+            changes(&Value::Function(old), &Value::Function(new)),
+            "[[0,[],2,0,[[3,1]]],[0,[4501],2]]"
+        );
+    }
+
+    #[test]
+    fn a_small_change_to_a_large_sequence_is_cheap() {
+        let old: Seq<_> = (0..LEN).map(Value::Int).collect();
+        let mut updated = old.clone();
+        *updated.at_mut(1).unwrap() = Value::Int(-1);
+        *updated.at_mut(9_001).unwrap() = Value::Int(-2);
+        let popped = old.part(20, old.len());
+
+        let old = Value::Seq(old);
+        assert_eq!(
+            changes(&old, &Value::Seq(updated)),
+            "[[0,[0],-1],[0,[9000],-2]]"
+        );
+        assert_eq!(changes(&old, &Value::Seq(popped)), "[[0,[],0,20,[]]]");
+    }
 }

@@ -107,18 +107,22 @@ impl<'m> Processes<'m> {
                     || locals().eq(variables.iter().map(|(name, value)| (&**name, value))))
         };
         // Generated code may keep other values than the interpreter in variables that are no longer needed.
-        if let Some(path) = [true, false]
-            .into_iter()
-            .find_map(|is_exact| paths.iter().find(|path| fits(path, is_exact)))
-        {
+        let found = [true, false].into_iter().find_map(|is_exact| {
+            let path = paths.iter().find(|path| fits(path, is_exact))?;
+            Some((path, is_exact))
+        });
+        if let Some((path, is_exact)) = found {
             narrate(run, listing, program, path, &mut step);
-            self.described = Some((
-                actor,
-                path.result
-                    .as_ref()
-                    .ok()
-                    .map(|transition| transition.process.clone()),
-            ));
+
+            let transition = path.result.as_ref().ok();
+            let mut after = transition.map(|transition| transition.process.clone());
+            // Equal values compare quickly only if they share memory, so the next step starts from those of `next`.
+            if let (true, Some(after), Some(ComponentValue::Process(label, variables))) =
+                (is_exact, &mut after, target)
+            {
+                restore(program, after, label, variables);
+            }
+            self.described = Some((actor, after));
         }
         if let Some(logged) = logged {
             // The path has followed the logged accesses to mapped global variables, in their order.
