@@ -26,6 +26,22 @@ describe('other runs', () => {
         await screenshot('liveness');
     });
 
+    test('a run that stutters repeats no step', async () => {
+        const file = verified('viewer/test/models/stall');
+        const run = documentOf(file);
+        const timeline = { ...run, lanes: [], steps: run.steps.map((step) => ({ ...step, lane: undefined })) };
+        for (const [location, note] of [
+            [file, /Note over p0: The run stays in the state of step 2 forever/],
+            [withDocument(file, timeline), /s1 -\.- cycle\(\["The run stays in the state of step 2 forever/],
+        ]) {
+            const page = await open(location);
+            const mermaid = await exported(page, 'Mermaid');
+            assert.match(mermaid, note);
+            assert.doesNotMatch(mermaid, /loop forever|forever \.->/);
+            assert.equal(await page.locator('.row.repeats').count(), 0);
+        }
+    });
+
     test('a failed simulation shows its seed and each kind of fault', async () => {
         const { faults, outcome } = documentOf(simulationPage);
         const page = await open(simulationPage);

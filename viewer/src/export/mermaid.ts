@@ -21,6 +21,12 @@ export function toMermaid(view: FilteredRun, summaries: Summaries, [first, end]:
     return `${[kind, ...lines.map((line) => `    ${line}`)].join('\n')}\n`;
 }
 
+/** Returns the first of `steps` that repeats forever, unless the export cuts off a part of the cycle. */
+function loopStart({ run, rows }: FilteredRun, steps: number[]): number | undefined {
+    const start = rows.find((step) => run.repeats(step));
+    return start !== undefined && steps.includes(start) && steps.at(-1) === rows.at(-1) ? start : undefined;
+}
+
 function sequence(view: FilteredRun, summaries: Summaries, steps: number[]): string[] {
     const { run, columns } = view;
     const participant = (lane: number | undefined) => (view.column(lane) === undefined ? undefined : `p${lane ?? 0}`);
@@ -29,10 +35,9 @@ function sequence(view: FilteredRun, summaries: Summaries, steps: number[]): str
         'sequenceDiagram',
         ...columns.map((lane) => `participant p${lane} as ${escape(run.laneName(lane) ?? '')}`),
     ];
-    let isInCycle = false;
+    const loop = loopStart(view, steps);
     for (const step of steps) {
-        if (run.repeats(step) && !isInCycle) lines.push('loop forever');
-        isInCycle = run.repeats(step);
+        if (step === loop) lines.push('loop forever');
         // Mermaid's arrows are horizontal. A delivered message is drawn where it arrives, and any other where it is sent.
         const [arriving, leaving]: [string[], string[]] = [[], []];
         for (const { label, from, to, sent, received, lost } of run.messagesAt(step)) {
@@ -40,23 +45,30 @@ function sequence(view: FilteredRun, summaries: Summaries, steps: number[]): str
             if (!sender || !recipient) continue;
             if (received === step) arriving.push(`${sender}->>${recipient}: ${escape(label)}`);
             if (received !== undefined || sent !== step) continue;
-            const [arrow, fate] = lost === undefined ? ['--)', 'not received'] : ['--x', 'lost'];
+            const loss = lost === undefined || lost === step ? 'lost' : `lost in step ${lost + 1}`;
+            const [arrow, fate] = lost === undefined ? ['--)', 'not received'] : ['--x', loss];
             leaving.push(`${sender}${arrow}${recipient}: ${escape(label)} (${fate})`);
         }
-        const summary = { ...summaries.of(step), process: undefined, caption: run.sources.caption(run.step(step)) };
-        const note = `Note over ${participant(run.step(step).lane) ?? everyone}: ${step + 1}. ${escape(headline(summary))}`;
+        // The note of a hidden process lies on the lanes of others, so it needs its own name.
+        const actor = participant(run.step(step).lane);
+        const summary = { ...summaries.of(step), caption: run.sources.caption(run.step(step)) };
+        if (actor) summary.process = undefined;
+        const note = `Note over ${actor ?? everyone}: ${step + 1}. ${escape(headline(summary))}`;
         lines.push(...arriving, note, ...leaving);
         for (const { text, start } of run.faultsAt(step)) {
             if (text !== run.step(step).text)
                 lines.push(`Note over ${everyone}: ${start === step ? '' : 'end of '}${escape(text)}`);
         }
     }
-    if (isInCycle) lines.push('end');
+    if (loop !== undefined) lines.push('end');
+    const cycle = run.cycleText();
+    if (cycle) lines.push(`Note over ${everyone}: ${escape(cycle)}`);
     if (steps.includes(run.finalStep)) lines.push(`Note over ${everyone}: ${escape(run.outcome.summary)}`);
     return lines;
 }
 
-function flowchart({ run }: FilteredRun, summaries: Summaries, steps: number[]): string[] {
+function flowchart(view: FilteredRun, summaries: Summaries, steps: number[]): string[] {
+    const { run } = view;
     const lines = ['flowchart TD'];
     for (const [position, step] of steps.entries()) {
         const summary = summaries.of(step);
@@ -65,8 +77,9 @@ function flowchart({ run }: FilteredRun, summaries: Summaries, steps: number[]):
         lines.push(`s${step}["Step ${text}"]`);
         if (position > 0) lines.push(`s${steps[position - 1] ?? 0} --> s${step}`);
     }
-    const [start, last] = [steps.find((step) => run.repeats(step)), steps.at(-1) ?? 0];
-    if (start !== undefined) lines.push(`s${last} -. forever .-> s${start}`);
+    const [loop, last, cycle] = [loopStart(view, steps), steps.at(-1) ?? 0, run.cycleText()];
+    if (loop !== undefined) lines.push(`s${last} -. forever .-> s${loop}`);
+    if (cycle) lines.push(`s${last} -.- cycle(["${escape(cycle)}"])`);
     if (steps.includes(run.finalStep)) lines.push(`s${run.finalStep} --- outcome(["${escape(run.outcome.summary)}"])`);
     return lines;
 }

@@ -49,7 +49,9 @@ export class FilteredRun {
         this.columnOfLane = new Map(this.columns.map((lane, column) => [lane, column]));
         this.rowOfStep = new Float64Array(run.steps.length);
         for (const [index, { lane, changes }] of run.steps.entries()) {
-            const hasLane = lane === undefined || this.columnOfLane.has(lane);
+            // The crash of a node is a step of all its processes.
+            const crashed = run.faultsAt(index).flatMap(({ start, lanes = [] }) => (start === index ? lanes : []));
+            const hasLane = lane === undefined || [lane, ...crashed].some((it) => this.columnOfLane.has(it));
             const hasVariable =
                 this.variableNames.size === 0 || changes?.some(([variable]) => this.showsVariable(variable));
             const isShown = index === 0 || (index === run.finalStep && run.hasFailed) || (hasLane && hasVariable);

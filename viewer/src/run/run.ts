@@ -74,10 +74,10 @@ export class Run {
         return this.faultsByStep.get(step) ?? [];
     }
 
-    /** Returns `true` if a step is part of the cycle that violates a liveness property. */
+    /** Returns `true` if a step is part of the cycle that violates a liveness property. A run that stutters has none. */
     repeats(step: number): boolean {
         const { cycle } = this.outcome;
-        return cycle !== undefined && step >= Math.min(cycle + 1, this.steps.length - 1);
+        return cycle !== undefined && step > cycle;
     }
 
     /** Describes the cycle of a liveness violation, if there is one. */
