@@ -29,7 +29,7 @@ export function Legend({ run, palette }: { run: Run; palette: Palette }) {
             [
                 messages.some(({ received, lost }) => (received ?? lost) === undefined),
                 arrow('pending', palette.text),
-                'still in transit',
+                run.pendingText,
             ],
             [messages.some(({ lost }) => lost !== undefined), arrow('lost', palette.danger), 'lost, never arrives'],
             [faults.some(({ kind }) => kind === 'crash'), <Bolt x={20} y={12} colour={palette.danger} />, 'crash'],

@@ -12,12 +12,13 @@ export function Traffic({ run, step, select }: { run: Run; step: number; select:
             {verb} in step {target + 1}
         </button>
     );
-    const otherEnd = ({ sent, received, lost }: Message) => {
-        if (sent !== step) return sent === undefined ? 'sender unknown' : link('sent', sent);
+    const otherEnd = ({ from, sent, received, lost }: Message) => {
+        if (sent === undefined) return from === undefined ? 'sender unknown' : 'in transit from the start';
+        if (sent !== step) return link('sent', sent);
         if (received !== undefined) return link('received', received);
-        if (lost === undefined) return 'still in transit';
+        if (lost === undefined) return run.pendingText;
         if (lost !== step) return link('lost', lost);
-        return ['trace', 'simulation'].includes(run.document.origin)
+        return run.isLogged
             ? 'never arrives: a later message to the same recipient got through, but this one did not'
             : 'never arrives: the network lost it, or had no room for it';
     };
@@ -31,7 +32,8 @@ export function Traffic({ run, step, select }: { run: Run; step: number; select:
             <li>
                 {isSent ? 'Sends' : message.received === step ? 'Receives' : 'Loses'}{' '}
                 <code>{printable(message.label)}</code>
-                {peer !== undefined && ` ${isSent ? 'to' : 'from'} ${peer}`} ({otherEnd(message)})
+                {peer !== undefined && ` ${isSent ? 'to' : 'from'} ${peer}`}{' '}
+                <span class="other-end">({otherEnd(message)})</span>
                 {message.value !== undefined && (
                     <ul class="tree">
                         <Tree name={message.channel ?? ''} value={message.value} />

@@ -44,6 +44,16 @@ export class Run {
         return !['ok', 'incomplete'].includes(this.outcome.kind);
     }
 
+    /** The words for a message that is neither received nor known to be lost. A log does not show where it is. */
+    get pendingText(): string {
+        return this.isLogged ? 'not received in the log' : 'still in transit';
+    }
+
+    /** `true` if the messages come from logged reads and writes alone. */
+    get isLogged(): boolean {
+        return ['trace', 'simulation'].includes(this.document.origin);
+    }
+
     cursor(): Cursor {
         return new Cursor(this.variables, this.steps);
     }
