@@ -53,7 +53,7 @@ describe('a safety violation in raftkv', () => {
         const labels = page.locator('.lanes .label');
         const boxes = await labels.evaluateAll((all) => all.map((label) => label.getBoundingClientRect().toJSON()));
         const overlap = (a, b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
-        assert.ok(boxes.length >= run.messages.filter(({ received }) => received !== undefined).length);
+        assert.equal(boxes.length, run.messages.length);
         assert.ok(boxes.every((box, index) => !boxes.slice(0, index).some((other) => overlap(box, other))));
         assert.doesNotMatch((await labels.allTextContents()).join(), /…/);
     });
