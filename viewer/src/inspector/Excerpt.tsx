@@ -11,9 +11,9 @@ export interface Marker {
     span: Span;
     /**
      * A branch is `entered` if it has further branches, of which the step took only some. A condition is `tested` if
-     * it has selected no code.
+     * it has selected no code. A `transfer` is an access that sends or receives a message.
      */
-    kind: 'taken' | 'entered' | 'tested' | 'culprit';
+    kind: 'taken' | 'entered' | 'tested' | 'transfer' | 'culprit';
     note?: Note;
     /** `true` for the marker at which the source pane opens. */
     isFocus?: boolean;
@@ -42,6 +42,23 @@ interface Props {
     markers: Marker[];
 }
 
+/** Splits the `text` of a line at the ends of the culprits and transfers in it. The first piece has the indentation. */
+function pieces(text: string, line: number, markers: Marker[]): { piece: string; isMarked: boolean }[] {
+    const characters = Array.from(text);
+    const indentation = Math.max(0, text.search(/\S/));
+    const ranges = markers
+        .filter(({ kind }) => kind === 'culprit' || kind === 'transfer')
+        .map(({ span: [, first, column, last, endColumn] }) => ({
+            start: Math.max(indentation, first === line ? column - 1 : 0),
+            end: Math.max(indentation, last === line ? endColumn - 1 : characters.length),
+        }));
+    const cuts = [0, ...new Set(ranges.flatMap(({ start, end }) => [start, end]))].sort((a, b) => a - b);
+    return cuts.map((cut, index) => ({
+        piece: characters.slice(cut, cuts[index + 1]).join(''),
+        isMarked: index > 0 && ranges.some(({ start, end }) => start <= cut && cut < end),
+    }));
+}
+
 export function Excerpt({ sources, source, heading, ranges, markers }: Props) {
     const [unfolded, setUnfolded] = useState<Range[]>([]);
     const lines = sources.lines(source);
@@ -55,8 +72,8 @@ export function Excerpt({ sources, source, heading, ranges, markers }: Props) {
     const indentations = numbers.flatMap((line) => /[^ ]/.exec(text(line))?.index ?? []);
     const [least, most] = [Math.min(...indentations), Math.max(...indentations)];
     const scale = most - least > MAX_INDENTATION ? MAX_INDENTATION / 2 / (most - least) : 1;
-    const unindented = (line: number) =>
-        text(line).replace(/^ +/, ({ length }) => ' '.repeat(Math.max(0, Math.round((length - least) * scale))));
+    const unindented = (start: string) =>
+        start.replace(/^ +/, ({ length }) => ' '.repeat(Math.max(0, Math.round((length - least) * scale))));
     const unfold = (range: Range, label: string) => (
         <button class="link" onClick={() => setUnfolded([...unfolded, range])}>
             {label}
@@ -67,7 +84,9 @@ export function Excerpt({ sources, source, heading, ranges, markers }: Props) {
     const row = (line: number, position: number) => {
         const covering = markers.filter(({ span }) => span[0] === source && span[1] <= line && line <= span[3]);
         const kind =
-            ['culprit', 'taken', 'entered'].find((name) => covering.some((marker) => marker.kind === name)) ?? '';
+            ['culprit', 'taken', 'transfer', 'entered'].find((name) =>
+                covering.some((marker) => marker.kind === name),
+            ) ?? '';
         const own = markers.flatMap(({ span, note }) => (span[0] === source && note?.line === line ? [note] : []));
         const notes = new Map(own.map((note) => [note.title ?? note.text, note.text]));
         const hasFocus = covering.some(({ span, isFocus }) => isFocus && span[1] === line);
@@ -82,7 +101,10 @@ export function Excerpt({ sources, source, heading, ranges, markers }: Props) {
                 <div class={`code ${kind}${hasFocus ? ' focus' : ''}`}>
                     <span class="number">{line}</span>
                     <code>
-                        {highlight(unindented(line))}
+                        {pieces(text(line), line, covering).map(({ piece, isMarked }, index) => {
+                            const code = highlight(index === 0 ? unindented(piece) : piece);
+                            return isMarked ? <mark>{code}</mark> : code;
+                        })}
                         {[...notes].map(([title, note]) => (
                             <span class={note === 'FALSE' ? 'note false' : 'note'} title={shorten(title, 2000)}>
                                 {shorten(note, 60)}

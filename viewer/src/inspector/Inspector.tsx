@@ -91,7 +91,7 @@ export function Inspector({
             </div>
             {hasSource && (
                 <Section title="Source">
-                    <Source sources={run.sources} step={step} />
+                    <Source run={run} index={index} />
                 </Section>
             )}
         </aside>

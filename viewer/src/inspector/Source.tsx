@@ -1,8 +1,9 @@
-// The source of a step: its critical section or action, then the macros in which it took a branch.
+// The source of a step: its critical section or action, then the macros in which it took a branch or used a link.
 
 import { useLayoutEffect, useRef } from 'preact/hooks';
 
 import type { Branch, Span, Step } from '../run/document';
+import type { Run } from '../run/run';
 import { contains, type Sources } from '../run/sources';
 import { Excerpt, type Marker, type Note, type Range } from './Excerpt';
 import { Limited } from './Limited';
@@ -18,8 +19,12 @@ interface Part {
     hasFocus?: boolean;
 }
 
-export function Source({ sources, step }: { sources: Sources; step: Step }) {
-    const markers = markersOf(sources, step);
+export function Source({ run, index }: { run: Run; index: number }) {
+    const { sources } = run;
+    const step = run.step(index);
+    const markers = [...markersOf(sources, step), ...transfersOf(run, index)];
+    const focus = markers.find(({ isFocus }) => isFocus) ?? markers.find(({ kind }) => kind === 'transfer');
+    if (focus) focus.isFocus = true;
     const parts = partsOf(sources, sources.body(step), markers);
     const excerpt = (position: number) => {
         const part = parts[position];
@@ -79,6 +84,19 @@ function markersOf(sources: Sources, step: Step): Marker[] {
     return markers;
 }
 
+/** Returns a marker for each access with which the step `index` receives or sends a message. */
+function transfersOf(run: Run, index: number): Marker[] {
+    const messages = run.messagesAt(index);
+    const markers = (text: string, ids: (number | undefined)[]) =>
+        [...new Set(ids)].flatMap((id): Marker[] => {
+            const span = run.sources.span(id);
+            return span ? [{ span, kind: 'transfer', note: { line: span[1], text } }] : [];
+        });
+    const receives = messages.filter(({ received }) => received === index).map(({ receiveSpan }) => receiveSpan);
+    const sends = messages.filter(({ sent }) => sent === index).map(({ sendSpan }) => sendSpan);
+    return [...markers('receives', receives), ...markers('sends', sends)];
+}
+
 /**
  * Returns the first of the most deeply nested `arms`, which are in execution order. An arm of a macro or an operator
  * is nested in the latest arm that mentions its name. If there is none, it is as deep as the arm before it.
@@ -123,7 +141,9 @@ function lineAbove(sources: Sources, [source, first]: Span): number {
 function partsOf(sources: Sources, body: Span | undefined, markers: Marker[]): Part[] {
     const parts = new Map<string, Part>();
     if (body) {
-        const isFolded = body[3] - body[1] >= MAX_UNFOLDED_LINES && markers.some(({ span }) => contains(body, span));
+        const isFolded =
+            body[3] - body[1] >= MAX_UNFOLDED_LINES &&
+            markers.some(({ span, kind }) => kind !== 'transfer' && contains(body, span));
         parts.set('body', {
             source: body[0],
             ranges: [[body[1], isFolded ? body[1] + 1 : sources.endOfSection(body)]],

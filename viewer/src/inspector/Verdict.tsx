@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 
 import type { Formula, Span } from '../run/document';
 import type { Run } from '../run/run';
-import { contains } from '../run/sources';
+import { contains, type Sources } from '../run/sources';
 import { printable } from '../run/value';
 import { Excerpt, type Marker, type Range } from './Excerpt';
 import { highlight } from './highlight';
@@ -14,21 +14,24 @@ import { Tree } from './Tree';
 /** A longer summary is repeated here, because the header may cut it off. */
 const MAX_HEADER_SUMMARY = 60;
 /** A longer definition is folded to its start and its false part. */
-const MAX_UNFOLDED_LINES = 4;
+const MAX_UNFOLDED_LINES = 6;
 
 export function Verdict({ run }: { run: Run }) {
     const { sources, outcome } = run;
     const { summary, details = [], explanation = [] } = outcome;
     const cycle = run.cycleText();
-    const culprit = sources.span(explanation.findLast(({ span }) => span !== undefined)?.span);
+    const path = explanation.flatMap(({ span }) => {
+        const found = sources.span(span);
+        return found ? [found] : [];
+    });
+    const culprit = path.at(-1);
     // The step's own source already shows a failed statement.
     const definition =
         outcome.span === run.step(run.finalStep).span ? culprit : (sources.span(outcome.span) ?? culprit);
     const isLong = summary.length > MAX_HEADER_SUMMARY;
     if (details.length + explanation.length === 0 && !cycle && !definition && !isLong) return null;
-    const markers: Marker[] = culprit ? [{ span: culprit, kind: 'culprit' }] : [];
-    let first = definition?.[1] ?? 0;
-    while (definition && /^\s*\\\*|==\s*$/.test(sources.lines(definition[0])[first - 2] ?? '')) first -= 1;
+    // If the false part is in another operator, the definition shows the formula that leads to it.
+    const inner = path.slice(path.length > 1 ? 1 : 0).findLast((span) => contains(definition, span));
     return (
         <div class={run.hasFailed ? 'explanation failed' : 'explanation'}>
             <Section heading="h2" title={run.hasFailed ? 'What went wrong' : 'Details'}>
@@ -38,13 +41,9 @@ export function Verdict({ run }: { run: Run }) {
                     </p>
                 )}
                 {cycle && <p>{cycle}</p>}
-                {definition && (
-                    <Excerpt
-                        sources={sources}
-                        source={definition[0]}
-                        ranges={rangesOf(first, definition, culprit)}
-                        markers={markers}
-                    />
+                {definition && <Definition sources={sources} definition={definition} culprit={inner} />}
+                {culprit && culprit !== inner && (
+                    <Definition sources={sources} definition={culprit} culprit={culprit} />
                 )}
                 <Conjuncts path={explanation} />
                 {details.map((text) => (
@@ -55,11 +54,19 @@ export function Verdict({ run }: { run: Run }) {
     );
 }
 
-/** Returns the lines to show of `definition`, whose heading and comments start at the line `first`. */
-function rangesOf(first: number, definition: Span, culprit: Span | undefined): Range[] {
-    const start = ([, line, , last]: Span): Range => [line, Math.min(last, line + MAX_UNFOLDED_LINES - 1)];
-    const isFolded = definition[3] - definition[1] >= MAX_UNFOLDED_LINES;
-    return [[first, definition[1]], start(isFolded && culprit && contains(definition, culprit) ? culprit : definition)];
+/** Shows the lines of `definition` with its heading and comments, and marks `culprit` among them. */
+function Definition({ sources, definition, culprit }: { sources: Sources; definition: Span; culprit?: Span }) {
+    const [source, line, , last] = definition;
+    let first = line;
+    while (/^\s*\\\*|==\s*$/.test(sources.lines(source)[first - 2] ?? '')) first -= 1;
+
+    const [, start, , end] = last - line >= MAX_UNFOLDED_LINES && culprit ? culprit : definition;
+    const ranges: Range[] = [
+        [first, line],
+        [start, Math.min(end, start + MAX_UNFOLDED_LINES - 1)],
+    ];
+    const markers: Marker[] = culprit ? [{ span: culprit, kind: 'culprit' }] : [];
+    return <Excerpt sources={sources} source={source} ranges={ranges} markers={markers} />;
 }
 
 /** Shows the innermost formula with the latest value of each name, and on request the whole path to it. */

@@ -77,6 +77,9 @@ export interface Message {
     to?: number;
     received?: number;
     lost?: number;
+    /** The spans of the accesses that send and receive the message. */
+    sendSpan?: number;
+    receiveSpan?: number;
 }
 
 /** A fault that lasts from the step `start` to the step `end`, or to the end of the run. */

@@ -44,7 +44,7 @@ impl<'s> Listing<'s> {
         )
     }
 
-    /// Returns the lines of the definition `name == …` that starts at the left margin, up to the next unindented line.
+    /// Returns the lines of the definition `name == …` that starts at the left margin.
     pub(super) fn definition(&self, run: &mut Run, name: &str) -> Option<SpanId> {
         let is_head = |line: &str| {
             line.strip_prefix(name)
@@ -54,16 +54,14 @@ impl<'s> Listing<'s> {
             .sources
             .files()
             .find(|file| file.text.lines().any(is_head))?;
-        let text = user_text(file);
-        let mut lines = (1..)
-            .zip(text.lines())
-            .skip_while(|(_, line)| !is_head(line));
-        let first = lines.next()?;
-        let is_continued =
-            |(_, line): &(usize, &str)| line.starts_with([' ', '\t']) && !line.trim().is_empty();
-        let (last, line) = lines.take_while(is_continued).last().unwrap_or(first);
-        let source = embed(run, file);
-        Some(run.span(source, (first.0, 1), (last, line.chars().count() + 1)))
+        let line = user_text(file).lines().position(is_head)? + 1;
+        indented_block(run, file, line)
+    }
+
+    /// Returns the lines of the definition whose name is at `name`.
+    pub(super) fn definition_at(&self, run: &mut Run, name: Span) -> Option<SpanId> {
+        let (file, name) = self.sources.origin(name);
+        indented_block(run, file, file.line_column(name.start).0)
     }
 
     /// Returns the first source line that `text` names as `FILE:LINE`.
@@ -94,6 +92,19 @@ impl<'s> Listing<'s> {
             (number, column(line.trim_end())),
         ))
     }
+}
+
+/// Returns the line with the number `first`, and the more deeply indented lines that follow it.
+fn indented_block(run: &mut Run, file: &Source, first: usize) -> Option<SpanId> {
+    let indentation = |line: &str| line.find(|c: char| !c.is_whitespace());
+    let text = user_text(file);
+    let mut lines = (1..).zip(text.lines()).skip_while(|(at, _)| *at < first);
+    let (_, head) = lines.next()?;
+    let body = lines.take_while(|(_, line)| indentation(line) > indentation(head));
+    let (last, line) = body.last().unwrap_or((first, head));
+
+    let source = embed(run, file);
+    Some(run.span(source, (first, 1), (last, line.chars().count() + 1)))
 }
 
 fn embed(run: &mut Run, file: &Source) -> SourceId {

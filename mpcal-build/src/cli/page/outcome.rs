@@ -140,6 +140,14 @@ impl Page<'_> {
     }
 
     pub(super) fn explain(&mut self, explanation: &Explanation, outcome: &mut Outcome) {
+        if let (None, Some(first)) = (outcome.span, explanation.steps.first())
+            && first.kind == "definition"
+        {
+            outcome.span = self
+                .listing
+                .definition_at(&mut self.run, first.excerpt.span);
+        }
+
         for (at, step) in explanation.steps.iter().enumerate() {
             let span = self.listing.span(&mut self.run, step.excerpt.span);
             let operands = explanation
