@@ -23,19 +23,64 @@ function addressOf(server) {
     });
 }
 
-describe('explore', () => {
-    test('takes steps, goes back, evaluates, and reloads on save', async (context) => {
-        const directory = copyOfModel('viewer/test/models/retry');
-        const model = join(directory, 'retry.tla');
-        const server = spawn(command, ['explore', 'retry.tla'], { cwd: directory, stdio: ['ignore', 'pipe', 'pipe'] });
-        context.after(() => server.kill());
-        const page = await open(await addressOf(server));
-        const live = section('Explore');
-        const choices = live.getByRole('list', { name: 'Enabled steps' }).getByRole('button');
-        const value = live.getByRole('status', { name: 'Value' });
-        const expect = (locator, hasText) => locator.filter({ hasText }).waitFor();
+const expect = (locator, hasText) => locator.filter({ hasText }).waitFor();
 
-        await expect(live, 'Pick step 2');
+/** Opens the page of `explore` for a copy of a model with one initial state, until the end of the test `context`. */
+async function explore(context, name) {
+    const directory = copyOfModel(`viewer/test/models/${name}`);
+    const server = spawn(command, ['explore', `${name}.tla`], { cwd: directory, stdio: ['ignore', 'pipe', 'pipe'] });
+    context.after(() => server.kill());
+    const page = await open(await addressOf(server));
+    const live = section('Explore');
+    await expect(live, 'Pick step 2');
+
+    const choices = live.getByRole('list', { name: 'Enabled steps' }).getByRole('button');
+    const value = live.getByRole('status', { name: 'Value' });
+    return { model: join(directory, `${name}.tla`), server, page, live, choices, value };
+}
+
+describe('explore', () => {
+    test('a double click takes one step', async (context) => {
+        const { page, live, choices } = await explore(context, 'tick');
+        // The second click comes after the answer to the first, and hits the next step.
+        await choices.first().click();
+        await expect(live, 'Pick step 3');
+        await choices.first().hover();
+        await page.mouse.down({ clickCount: 2 });
+        await page.mouse.up({ clickCount: 2 });
+        await expect(live, /Pick step \d(?!.*Computing)/s);
+        assert.equal(await rows().count(), 2);
+    });
+
+    test('a slow expression shows that it runs, and delays only one step', async (context) => {
+        const { page, live, choices, value } = await explore(context, 'tick');
+        let evaluationCount = 0;
+        const count = (request) => (evaluationCount += Number(request.postData()?.includes('"evaluate"') ?? false));
+        page.on('request', count);
+        context.after(() => page.off('request', count));
+
+        await live.getByRole('textbox').fill(String.raw`\A a, b, c \in 1..10000 : a + b + c > count`);
+        await page.keyboard.press('Enter');
+        await expect(value, 'Evaluating');
+        await choices.first().click();
+        await expect(live.getByRole('status', { name: 'Progress' }), 'Computing');
+        await screenshot('explore-busy');
+
+        for (const step of [3, 4]) {
+            await expect(live, `Pick step ${step}`);
+            await expect(value, 'This expression is slow');
+            await choices.first().click();
+        }
+        assert.equal(evaluationCount, 1);
+
+        await expect(live, 'Pick step 5');
+        await live.getByRole('textbox').fill('10 * count');
+        await page.keyboard.press('Enter');
+        await expect(value, '= 40');
+    });
+
+    test('takes steps, goes back, evaluates, and reloads on save', async (context) => {
+        const { model, server, page, live, choices, value } = await explore(context, 'retry');
         await choices.filter({ hasText: 'send', hasNotText: 'losses' }).click();
         await expect(live, 'Pick step 3');
         await choices.filter({ hasText: 'serve' }).click();

@@ -29,9 +29,13 @@ export function LivePanel({
         const summary = cursor.preview(last, next.changes ?? [], (edits) => summarize(run, next, edits));
         if (last < 0) summary.name = `Initial state ${position + 1}`;
         summary.caption ??= next.branches?.map(({ text }) => text).join('; ');
+        // By the second click of a double click, another step may have taken this one's place.
+        const take = ({ detail: clickCount }: MouseEvent) => {
+            if (clickCount <= 1) session.take(position);
+        };
         return (
             <li>
-                <button onClick={() => session.take(position)}>
+                <button aria-disabled={session.isBusy} onClick={take}>
                     <StepText summary={summary} colour={palette.series(next.lane ?? next.label)} />
                 </button>
             </li>
@@ -41,6 +45,9 @@ export function LivePanel({
         <section class="live" aria-label="Explore">
             <div class="controls">
                 <h2>{last < 0 ? 'Pick an initial state' : `Pick step ${last + 2}`}</h2>
+                <span role="status" aria-label="Progress">
+                    {session.isBusy && <span class="working">Computing the next steps…</span>}
+                </span>
                 {step < last && <button onClick={() => session.back(step)}>Go back to step {step + 1}</button>}
                 <button disabled={last < 0} onClick={session.undo}>
                     Undo

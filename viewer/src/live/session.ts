@@ -12,11 +12,19 @@ export interface Session {
     live: Live;
     /** The reason why the last request failed. */
     problem?: string;
+    /** `true` while the server takes or undoes a step. Further steps are ignored until it has answered. */
+    isBusy: boolean;
     take: (choice: number) => void;
     /** Discards the steps after `step`. */
     back: (step: number) => void;
     undo: () => void;
     evaluate: (step: number, expression: string) => Promise<Evaluation>;
+}
+
+interface Request {
+    op: 'take' | 'back' | 'poll';
+    choice?: number;
+    step?: number;
 }
 
 const POLL_INTERVAL_MS = 500;
@@ -32,9 +40,10 @@ export function useSession(run: Run, replace: (run: Run) => void): Session | und
     // The reader may have saved a live page as a file.
     const live = location.protocol === 'file:' ? undefined : run.document.live;
     const [problem, setProblem] = useState<string>();
+    const [isBusy, setBusy] = useState(false);
     const revision = useRef(live?.revision);
 
-    const send = async (request: { op: string; choice?: number; step?: number }, basis: number | undefined) => {
+    const send = async (request: Request, basis: number | undefined) => {
         const reply = await call<RunDocument | { unchanged: true }>({ ...request, revision: basis });
         // A reply that another one has overtaken is out of date. If it was not, the next poll repeats it.
         if (basis !== revision.current) return;
@@ -61,11 +70,17 @@ export function useSession(run: Run, replace: (run: Run) => void): Session | und
     }, []);
 
     if (!live) return undefined;
-    const back = (step: number) => void send({ op: 'back', step }, live.revision);
+    const move = (request: Request) => {
+        if (isBusy) return;
+        setBusy(true);
+        void send(request, live.revision).finally(() => setBusy(false));
+    };
+    const back = (step: number) => move({ op: 'back', step });
     return {
         live,
         problem,
-        take: (choice) => void send({ op: 'take', choice }, live.revision),
+        isBusy,
+        take: (choice) => move({ op: 'take', choice }),
         back,
         undo: () => {
             // A failed step has no state, so there is nothing to undo in it.
