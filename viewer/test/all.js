@@ -2,6 +2,7 @@
 
 import './raftkv.js';
 import './outcomes.js';
+import './manual.js';
 import './hostile.js';
 import './long.js';
 import './explore.js';

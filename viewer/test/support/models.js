@@ -20,6 +20,15 @@ export function copyOf(...files) {
 
 export const copyOfModel = (stem) => copyOf(`${stem}.tla`, `${stem}.cfg`);
 
+/** Writes the files that a chapter of the manual tells the reader to create into a new directory. */
+export function copyOfChapter(name) {
+    const directory = copyOf();
+    const chapter = readFileSync(join(root, 'docs', name), 'utf8');
+    for (const [, file, text] of chapter.matchAll(/Create\s+`(\w+\.(?:tla|cfg))`:\n\n```\w+\n(.*?)```/gs))
+        writeFileSync(join(directory, file), text);
+    return directory;
+}
+
 export function edit(file, text, replacement) {
     const before = readFileSync(file, 'utf8');
     assert.ok(before.includes(text), `${file} no longer contains ${text}`);
