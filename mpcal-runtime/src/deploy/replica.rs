@@ -125,13 +125,17 @@ impl Replica {
         cores.find(|core| (core.shard, core.model) == (front.shard, front.model))
     }
 
-    /// Returns the keys of `reloaded` that apply to this replica, with the list of replicas of `current`.
+    /// Returns the keys of `reloaded` that apply to this replica, with the list of replicas of `current`. None applies
+    /// to a replica that is being removed.
     pub(super) fn own_part(&self, reloaded: &NodeSpec, current: &NodeSpec) -> NodeSpec {
         let position = reloaded
             .address
             .replicas()
             .iter()
             .position(|it| *it == self.address);
+        if position.is_none() {
+            return current.clone();
+        }
         NodeSpec {
             address: current.address.clone(),
             ..reloaded.as_seen_by(position)

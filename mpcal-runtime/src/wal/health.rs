@@ -32,8 +32,12 @@ impl Wal {
         let Some(time) = time.filter(|time| *time >= HUNG_WRITE) else {
             return Vec::new();
         };
+        let suspect = match self.is_replicated() {
+            true => "that a majority of the replicas is running, and their disks",
+            false => "the disk",
+        };
         let message = format!(
-            "a write to {} has not returned for {} s, and all messages and replies wait for it; check the disk",
+            "a write to {} has not returned for {} s, and all messages and replies wait for it; check {suspect}",
             subject(),
             time.as_secs()
         );

@@ -61,7 +61,11 @@ impl Replica {
                 list(absent)
             );
         }
-        if own.stage != Stage::Entered || voter_count == 0 {
+        let is_joining = own.stage != Stage::Entered || voter_count == 0;
+        if is_joining && state.peers.values().any(|peer| peer.is_serving) {
+            return "this replica is joining the others, which are serving".to_owned();
+        }
+        if is_joining {
             return "this replica waits to join the others, which needs a majority of those with data".to_owned();
         }
         if 2 * present_count <= voter_count {
