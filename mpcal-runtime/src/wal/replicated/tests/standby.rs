@@ -2,6 +2,8 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use tokio::sync::Mutex;
+
 use super::*;
 use crate::value::opaque::{Opaque, OpaqueSet, Raw};
 use crate::value::{Data, Function, Str};
@@ -78,6 +80,23 @@ async fn a_standby_follows_edits_compactions_and_failovers() {
     }
 }
 
+/// A group whose follower catches up after each command.
+struct Followed(Alone, Arc<Mutex<Standby>>);
+
+impl LogGroup for Followed {
+    fn propose(&self, command: Vec<u8>) -> Boxed<io::Result<bool>> {
+        let (applied, standby) = (self.0.propose(command), self.1.clone());
+        Box::pin(async move {
+            standby.lock().await.catch_up().await;
+            applied.await
+        })
+    }
+
+    fn read_barrier(&self) -> Boxed<io::Result<()>> {
+        self.0.read_barrier()
+    }
+}
+
 #[tokio::test]
 async fn a_current_standby_decodes_neither_a_snapshot_nor_anything_at_a_takeover() {
     static DELTA_COUNT: AtomicUsize = AtomicUsize::new(0);
@@ -88,16 +107,20 @@ async fn a_current_standby_decodes_neither_a_snapshot_nor_anything_at_a_takeover
         DELTA_COUNT.fetch_add(1, Ordering::Relaxed);
         Some(())
     });
-    let mut standby = standby_of(&store, Some(counter));
+    let standby = Arc::new(Mutex::new(standby_of(&store, Some(counter))));
+    let group = Arc::new(Followed(Alone(store.clone()), standby.clone()));
 
-    let (wal, _) = take_over::<i64>(&store, &mut standby, &config).await;
+    let tenure = Tenure::claim(group, store.clone(), 0, 1).await.unwrap();
+    tenure.create_log(None, &config).await.unwrap();
+    let wal = open_log(&tenure, &config, Default::default());
+    let wal = wal.await.unwrap();
+    wal.set_paused(false);
     write(&mut Durable::new(&wal, NAME, 0).unwrap(), &1_i64).await;
     wal.sync().await.unwrap();
-    standby.catch_up().await;
     assert_eq!(DELTA_COUNT.load(Ordering::Relaxed), 1);
 
     wal.compact().await.unwrap();
-    take_over::<i64>(&store, &mut standby, &config).await;
+    take_over::<i64>(&store, &mut *standby.lock().await, &config).await;
     assert_eq!(DELTA_COUNT.load(Ordering::Relaxed), 1);
 }
 
