@@ -15,17 +15,22 @@ use mpcal_tests::pair::{LIMIT, constants, model, receiver, sender};
 use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 
-/// Returns the total number of context switches of this process's threads, or `None` if `/proc` is unavailable.
-fn context_switches() -> Option<u64> {
-    let mut all = 0;
+/// Returns how often this process's threads have gone to sleep, and their CPU time, or `None` if `/proc` is unavailable.
+///
+/// Preemptions do not count, because they depend on the machine's load.
+fn activity() -> Option<(u64, Duration)> {
+    let (mut sleep_count, mut nanos) = (0, 0);
     for task in std::fs::read_dir("/proc/self/task").ok()? {
-        let status = std::fs::read_to_string(task.ok()?.path().join("status")).ok()?;
-        let counts = status.lines().filter(|line| line.contains("ctxt_switches"));
-        all += counts
-            .filter_map(|line| line.split_whitespace().nth(1)?.parse::<u64>().ok())
-            .sum::<u64>();
+        let task = task.ok()?.path();
+        let number_after = |file: &str, label: &str| {
+            let text = std::fs::read_to_string(task.join(file)).ok()?;
+            let rest = text.lines().find_map(|line| line.strip_prefix(label))?;
+            rest.split_whitespace().next()?.parse::<u64>().ok()
+        };
+        sleep_count += number_after("status", "voluntary_ctxt_switches:")?;
+        nanos += number_after("schedstat", "")?;
     }
-    Some(all)
+    Some((sleep_count, Duration::from_nanos(nanos)))
 }
 
 async fn two_listeners() -> (BTreeMap<i64, SocketAddr>, Vec<TcpListener>) {
@@ -97,10 +102,12 @@ async fn idle_node_does_not_poll() {
         .unwrap(),
     );
     sleep(Duration::from_millis(500)).await;
-    let before = context_switches().expect("/proc/self/task can be read");
+    let before = activity().expect("/proc/self/task can be read");
     sleep(Duration::from_secs(3)).await;
-    let count = context_switches().expect("/proc/self/task can be read") - before;
-    println!("{count} context switches in 3 s");
+    let after = activity().expect("/proc/self/task can be read");
+    let (count, time) = (after.0 - before.0, after.1 - before.1);
+    println!("{count} context switches and {time:?} of CPU time in 3 s");
     // The limit allows for the heartbeats at both ends of three connections, and for the sleep above.
     assert!(count < 60, "{count} context switches in 3 s");
+    assert!(time < Duration::from_millis(150), "{time:?} of CPU time");
 }
