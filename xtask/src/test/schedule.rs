@@ -11,7 +11,7 @@ use crate::repository::{command, stdout};
 use self::Group::{Core, First, Shard};
 
 /// The number of shards, which are numbered from 1.
-pub(super) const SHARD_COUNT: u8 = 7;
+pub(super) const SHARD_COUNT: u8 = 9;
 
 /// The shard that writes the page of a failed simulation. `.ci/run` runs the browser tests after it.
 const PAGE_SHARD: u8 = 7;
@@ -23,7 +23,7 @@ const EXECUTABLES: &[(&str, Group)] = &[
     ("tests/tests/checker/", Shard(1)),
     ("tests/tests/compiler/", Shard(2)),
     ("mpcal-raft/tests/replicas/", Shard(4)),
-    ("mpcal-raft/tests/node", Shard(5)),
+    ("mpcal-raft/tests/node", Shard(8)),
     ("mpcal-build/tests/configuration.rs", First),
     ("tests/deployment/tests/", Shard(3)),
     ("raftkv/tests/simulated.rs", Shard(4)),
@@ -49,14 +49,14 @@ const EXECUTABLES: &[(&str, Group)] = &[
     ("mpcal-compiler/tests/", First),
     ("mpcal-macros/tests/", First),
     // Unit tests are quick to run, but compile their whole crate again.
-    ("mpcal-check/src/", Shard(1)),
-    ("mpcal-compiler/src/", Shard(2)),
-    ("mpcal-exec/src/", Shard(2)),
-    ("mpcal-tools/src/", Shard(2)),
-    ("mpcal-raft/src/", Shard(4)),
+    ("mpcal-check/src/", Shard(9)),
+    ("mpcal-compiler/src/", Shard(9)),
+    ("mpcal-exec/src/", Shard(9)),
+    ("mpcal-tools/src/", Shard(9)),
+    ("mpcal-raft/src/", Shard(9)),
     ("mpcal-runtime/src/", Shard(7)),
     ("mpcal-sim/src/", Shard(7)),
-    ("mpcal-values/src/", Shard(5)),
+    ("mpcal-values/src/", Shard(9)),
     ("raftkv/src/", Shard(6)),
     ("examples/", Shard(6)),
 ];
@@ -66,7 +66,7 @@ const EXECUTABLES: &[(&str, Group)] = &[
 const SPLITS: [(&str, &str, u8); 4] = [
     (
         "mpcal-build/tests/configuration.rs",
-        "crashes:: metamorphic:: reductions::",
+        "crashes:: growth:: metamorphic:: reductions::",
         5,
     ),
     (
@@ -93,7 +93,7 @@ const TOOL_TESTS: [(Tool, &str, &str, Group); 6] = [
         Tool::Z3,
         "mpcal-prove/",
         "--skip=corpus --skip=slow",
-        Shard(5),
+        Shard(8),
     ),
     (
         Tool::Z3,
