@@ -237,27 +237,29 @@ fn no_message_is_acknowledged() {
 /// The backup connects to the leader in time, and a frozen auditor delays its cut until the leader is cut off.
 #[test]
 fn a_backup_waits_for_the_successor() {
+    // The leader must not step down before the cut.
+    let mut layout = registers::layout();
+    layout.settings.election_timeout = 2 * SECOND;
+
     let mut simulation = Simulation::new(1);
-    let cluster = simulation.deploy_cluster(&registers::deployment(), &registers::layout());
+    let cluster = simulation.deploy_cluster(&registers::deployment(), &layout);
     let followers = REPLICAS[1..].iter().map(|name| (*name).to_owned());
+    let frozen = Fault::Pause("auditor".to_owned(), 11 * SECOND / 20);
     simulation
         .faults(Faults::none())
+        .fault(19 * SECOND / 2, frozen)
         .fault(
-            5 * SECOND / 2,
-            Fault::Pause("auditor".to_owned(), 11 * SECOND / 20),
-        )
-        .fault(
-            3 * SECOND,
-            Fault::Partition(followers.collect(), 3 * SECOND),
+            10 * SECOND,
+            Fault::Partition(followers.collect(), 5 * SECOND),
         );
 
     let run = simulation.run(|world| async move {
         put(&server(&cluster, REPLICAS[0]).await, 1, 1).await;
-        host::sleep(11 * SECOND / 4 - world.elapsed()).await;
+        host::sleep(39 * SECOND / 4 - world.elapsed()).await;
 
-        let backup = registers::deployment().backup(&registers::layout(), "backup");
+        let backup = registers::deployment().backup(&layout, "backup");
         backup.await.unwrap();
-        assert!(world.elapsed() > 6 * SECOND, "{:?}", world.elapsed());
+        assert!(world.elapsed() > 15 * SECOND, "{:?}", world.elapsed());
         Ok::<_, String>(())
     });
     assert_eq!(run.outcome, Ok(()));

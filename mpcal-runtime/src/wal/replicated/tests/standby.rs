@@ -97,6 +97,22 @@ impl LogGroup for Followed {
     }
 }
 
+/// Claims the log, and opens it. `follower` stays current, so it skips the snapshots of compactions.
+async fn lead_with(store: &Arc<LogStore>, follower: &Arc<Mutex<Standby>>) -> Wal {
+    let config = WalConfig::default();
+    let group = Arc::new(Followed(Alone(store.clone()), follower.clone()));
+    let tenure = Tenure::claim(group, store.clone(), store.summary().epoch, 1);
+    let tenure = tenure.await.unwrap();
+    if store.summary().version.is_none() {
+        tenure.create_log(None, &config).await.unwrap();
+    }
+
+    let wal = open_log(&tenure, &config, Default::default());
+    let wal = wal.await.unwrap();
+    wal.set_paused(false);
+    wal
+}
+
 #[tokio::test]
 async fn a_current_standby_decodes_neither_a_snapshot_nor_anything_at_a_takeover() {
     static DELTA_COUNT: AtomicUsize = AtomicUsize::new(0);
@@ -108,13 +124,8 @@ async fn a_current_standby_decodes_neither_a_snapshot_nor_anything_at_a_takeover
         Some(())
     });
     let standby = Arc::new(Mutex::new(standby_of(&store, Some(counter))));
-    let group = Arc::new(Followed(Alone(store.clone()), standby.clone()));
 
-    let tenure = Tenure::claim(group, store.clone(), 0, 1).await.unwrap();
-    tenure.create_log(None, &config).await.unwrap();
-    let wal = open_log(&tenure, &config, Default::default());
-    let wal = wal.await.unwrap();
-    wal.set_paused(false);
+    let wal = lead_with(&store, &standby).await;
     write(&mut Durable::new(&wal, NAME, 0).unwrap(), &1_i64).await;
     wal.sync().await.unwrap();
     assert_eq!(DELTA_COUNT.load(Ordering::Relaxed), 1);
@@ -189,24 +200,24 @@ async fn a_standby_gets_a_conversion_that_a_compaction_stores() {
     let directory = TempDir::new().unwrap();
     let store = open_store(&directory);
     let config = WalConfig::default();
-    let [mut leader, mut follower] = [(); 2].map(|()| standby_of(&store, Decoder::of(0_i64)));
+    let follower = Arc::new(Mutex::new(standby_of(&store, Decoder::of(0_i64))));
     let to_cents = |wal: &Wal| {
         wal.migrate(NAME, 1, |dollars: i64| Ok(dollars * 100))
             .unwrap();
         Durable::new(wal, NAME, 0_i64).unwrap()
     };
 
-    let (wal, _) = take_over::<i64>(&store, &mut leader, &config).await;
+    let wal = lead_with(&store, &follower).await;
     write(&mut Durable::new(&wal, NAME, 0).unwrap(), &3_i64).await;
     wal.close().await.unwrap();
-    follower.catch_up().await;
 
     // The upgraded leader is deposed before its first step.
-    let (wal, _) = take_over::<i64>(&store, &mut leader, &config).await;
+    let wal = lead_with(&store, &follower).await;
     let _balance = to_cents(&wal);
-    wal.compact().await.unwrap();
+    // Unlike a compaction that starts by itself, `Wal::compact` would log the conversion first.
+    wal.0.request_compaction().await.unwrap();
 
-    let (wal, _) = take_over::<i64>(&store, &mut follower, &config).await;
+    let (wal, _) = take_over::<i64>(&store, &mut *follower.lock().await, &config).await;
     assert_eq!(to_cents(&wal).load(), 300);
 }
 
