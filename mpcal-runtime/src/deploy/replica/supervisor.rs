@@ -401,21 +401,21 @@ impl Supervisor {
 
     /// Keeps `standby` up to date until the [next turn](Self::next_turn).
     async fn stand_by(&self, group: &dyn Group, standby: &mut Standby) -> Option<u64> {
-        let set_loading = |is_loading| self.replica.update(|it| it.own.is_loading = is_loading);
+        let set_loading = |is_loading| {
+            // An update wakes every task that waits for the replica's state.
+            if self.replica.state.lock().own.is_loading != is_loading {
+                self.replica.update(|it| it.own.is_loading = is_loading);
+            }
+        };
         let _reset = OnDrop(|| set_loading(false));
         let follow = async {
-            let mut is_loading = false;
             loop {
                 let limit = self.settings().election_timeout;
                 if host::timeout(limit, standby.catch_up()).await.is_err() {
-                    is_loading = true;
                     set_loading(true);
                     standby.catch_up().await;
                 }
-                if is_loading != standby.has_failed() {
-                    is_loading = !is_loading;
-                    set_loading(is_loading);
-                }
+                set_loading(standby.has_failed());
                 host::sleep(self.tick()).await;
             }
         };

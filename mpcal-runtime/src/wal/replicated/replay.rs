@@ -128,7 +128,7 @@ impl Replay {
         Ok(())
     }
 
-    /// Starts anew from the snapshot in `source`, unless the replay has passed it.
+    /// Resets the replay to the snapshot in `source`, unless the cursor is at or after its end.
     fn read_snapshot(
         &mut self,
         source: &mut dyn DiskFile,
