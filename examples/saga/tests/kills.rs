@@ -93,6 +93,7 @@ impl System {
                 .replace(http, &api.to_string());
         }
         fs::write(cluster.path("cluster.toml"), file).unwrap();
+        fs::write(cluster.path("secret"), "0123456789abcdef".repeat(4)).unwrap();
 
         let mut system = Self {
             layout,

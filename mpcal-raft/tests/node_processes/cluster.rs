@@ -60,6 +60,7 @@ pub(crate) struct Cluster {
     network: Network,
     /// The part of the cluster file above the nodes.
     pub(crate) settings: String,
+    pub(crate) has_secret: bool,
     pub(crate) created: Instant,
     /// The lines with which the report of a failure begins: the test's actions so far.
     pub(crate) actions: Vec<String>,
@@ -73,9 +74,11 @@ impl Cluster {
             directory: tempfile::tempdir().unwrap(),
             network,
             settings: String::new(),
+            has_secret: true,
             created: Instant::now(),
             actions: Vec::new(),
         };
+        fs::write(cluster.path("secret"), "0123456789abcdef".repeat(4)).unwrap();
         for (node, count) in [(FRONT, front_count), (STORE, store_count)] {
             for _ in 0..count {
                 cluster.add_seat(node);
@@ -143,6 +146,9 @@ impl Cluster {
 
     pub(crate) fn write_file(&self) {
         let mut text = self.settings.clone();
+        if self.has_secret {
+            text += "[mailboxes]\nsecret_file = 'secret'\n";
+        }
         for node in [FRONT, STORE] {
             let keys = |id: &SeatId| {
                 let seat = &self.seats[id.0];

@@ -32,6 +32,7 @@ fn main() -> ExitCode {
         schedules::histories_under_faults_are_linearizable,
         operation::replicas_are_added_and_removed_on_sighup,
         operation::one_disk_of_three_continues_once_the_loss_is_accepted,
+        operation::a_replica_without_credentials_does_not_start_on_loopback,
         operation::replicas_with_a_secret_fail_over_and_refuse_another,
         operation::the_status_names_the_leader_and_a_stopped_replica,
         operation::a_backup_of_running_replicas_is_restored_into_empty_directories,

@@ -131,10 +131,18 @@ pub(crate) fn a_stopped_node_becomes_replicated_through_its_cluster_file() {
     assert_orders_everywhere(&mut cluster, 2);
 }
 
+pub(crate) fn a_replica_without_credentials_does_not_start_on_loopback() {
+    let mut cluster = create(1, 3);
+    cluster.has_secret = false;
+    cluster.write_file();
+
+    let refusal = "the replica `store.1` cannot start without credentials";
+    // With a separate `--node`, the test program would exit at the end of its input.
+    cluster.run("--node=store.1").assert_exit(1, refusal);
+}
+
 pub(crate) fn replicas_with_a_secret_fail_over_and_refuse_another() {
     let mut cluster = create(1, 3);
-    cluster.settings += "[mailboxes]\nsecret_file = 'secret'\n";
-    fs::write(cluster.path("secret"), "0123456789abcdef".repeat(4)).unwrap();
     cluster.start_all();
     put(&mut cluster, 1);
     cluster.await_voters();

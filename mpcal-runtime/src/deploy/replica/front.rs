@@ -21,6 +21,7 @@ use crate::deploy::wiring::{Console, Launches, Mode, NodeWiring, Start};
 use crate::deploy::{Replication, backup, inquiry};
 use crate::exec::node::Node;
 use crate::host::{self, Channels, Listener};
+use crate::resource::MailboxConfig;
 use crate::wal::replicated::LogStore;
 
 impl Startup<'_> {
@@ -33,6 +34,15 @@ impl Startup<'_> {
         replication: &Replication,
     ) -> Result<Tasks> {
         let endpoint = cluster.nodes[seat.node].endpoint(seat.replica);
+        if !cluster.settings.mailboxes.is_protected_or_waived() && !host::is_isolated() {
+            return Err(Error::new(format!(
+                "the replica `{}` cannot start without credentials, because any local user could read and change its \
+                 data through its port: {}",
+                endpoint.name,
+                MailboxConfig::REMEDY_IN_FILE
+            )));
+        }
+
         let mut cluster = cluster.clone();
         cluster.nodes[seat.node] = cluster.nodes[seat.node].as_seen_by(seat.replica);
         let replica = Arc::new(Replica {

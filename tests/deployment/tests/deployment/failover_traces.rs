@@ -29,7 +29,8 @@ async fn the_logs_of_all_replicas_are_one_valid_trace() {
     let (data, logs) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let directory = logs.path().to_owned();
     let deployment = stamps::deployment().replicate(mpcal_raft::replication());
-    let cluster = deployment.loopback(0).unwrap().data(data.path());
+    let mut cluster = deployment.loopback(0).unwrap().data(data.path());
+    cluster.settings.mailboxes.no_secret = true;
     let issuer_node = cluster.node_of(1_i64).unwrap().to_owned();
     let cluster = cluster
         .replicate(&issuer_node, 3)

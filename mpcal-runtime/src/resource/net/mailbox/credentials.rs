@@ -29,13 +29,17 @@ impl MailboxConfig {
     /// The remedy for a refused port, for a node that reads the table `[mailboxes]` from a file.
     pub(crate) const REMEDY_IN_FILE: &str = "set `secret_file` or `tls` in `[mailboxes]`, or write `no_secret = true` there to admit anyone";
 
-    /// Fails if a node with these credentials must not admit peers on `listening`. The error ends in `remedy`.
-    pub(crate) fn check_port(&self, listening: SocketAddr, remedy: &str) -> io::Result<()> {
+    /// Returns `true` if every peer must authenticate, or if the user has waived that.
+    pub(crate) fn is_protected_or_waived(&self) -> bool {
         let [own, other] = self.requirements();
         let is_other_allowed = other.authenticates() || self.accepted.waives_secret();
 
-        let is_allowed = self.no_secret || (own.authenticates() && is_other_allowed);
-        exposure::check(listening, is_allowed, remedy)
+        self.no_secret || (own.authenticates() && is_other_allowed)
+    }
+
+    /// Fails if a node with these credentials must not admit peers on `listening`. The error ends in `remedy`.
+    pub(crate) fn check_port(&self, listening: SocketAddr, remedy: &str) -> io::Result<()> {
+        exposure::check(listening, self.is_protected_or_waived(), remedy)
     }
 
     /// Fails if a resource with these credentials must not admit peers on `listener`.

@@ -78,7 +78,8 @@ impl Cluster {
 
         fs::create_dir(cluster.servers.path("data"))?;
         if let System::Generated(layout) = cluster.system {
-            let text = cluster.cluster_file(layout);
+            // The other systems do not authenticate their peers either.
+            let text = cluster.cluster_file(layout) + "[mailboxes]\nno_secret = true\n";
             fs::write(cluster.servers.path("cluster.toml"), text)?;
         }
         for server in 0..server_count {
